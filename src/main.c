@@ -9,6 +9,7 @@
  * flushing once more might make things worse. The first SIGTERM or SIGINT
  * drains, a second one ends the process at once. */
 #include "api/etcd/call.h"
+#include "api/etcd/rpc.h"
 #include "api/routes.h"
 #include "base/address.h"
 #include "base/config.h"
@@ -71,7 +72,8 @@ struct node {
     struct dns_service dns;
     struct joining joining;
     char http_listen[300], raft_listen[300]; /* With the port that was chosen if it was 0 */
-    struct listeners http_reserved, raft_reserved;
+    char etcd_listen[300];
+    struct listeners http_reserved, raft_reserved, etcd_reserved;
     uint32_t connections_max;
     struct tiers_cost_tiers tier_prices, tier_latencies;
     struct memory_budget memory;
@@ -255,6 +257,11 @@ static int addresses_open(struct node *node)
                      &node->raft_reserved, error_text) != 0) {
         return fail_start("peers cannot be served", error_text);
     }
+    if (*config->etcd_listen != '\0' &&
+        address_open(config->etcd_listen, node->etcd_listen, sizeof(node->etcd_listen),
+                     &node->etcd_reserved, error_text) != 0) {
+        return fail_start("clients of etcd cannot be served", error_text);
+    }
     return 0;
 }
 
@@ -387,6 +394,7 @@ static int http_open(struct node *node)
     char error_text[ERROR_TEXT_BYTES] = "";
     const struct http_server_options options = {
         .listen = node->http_listen,
+        .etcd_listen = node->etcd_listen,
         .loops = http_loops(node),
         .connections_max = node->connections_max,
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
@@ -401,6 +409,7 @@ static int http_open(struct node *node)
         .name = replica_name(node->replica),
         .allowed_origins = config->http_allowed_origins,
         .api = &api_routes,
+        .grpc_api = &etcd_rpc,
         .feed = node->feed,
         .replica = node->replica,
         .tiers = node->storage.tiers,
@@ -412,6 +421,10 @@ static int http_open(struct node *node)
         return fail_start("clients cannot be served", error_text);
     }
     listeners_close(&node->http_reserved);
+    listeners_close(&node->etcd_reserved);
+    if (*node->etcd_listen != '\0') {
+        log_info("clients of etcd are served", LOG_TEXT("etcd", node->etcd_listen));
+    }
     return 0;
 }
 
@@ -487,6 +500,7 @@ static int node_close(struct node *node)
     }
     listeners_close(&node->http_reserved);
     listeners_close(&node->raft_reserved);
+    listeners_close(&node->etcd_reserved);
     node->http = NULL;
     node->feed = NULL;
     node->backups = NULL;

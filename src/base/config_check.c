@@ -61,6 +61,21 @@ static int addresses_check(struct config_objection *objection, enum config_setti
     return 0;
 }
 
+/* For a listener on every address, clients are told the host that they are told for HTTP. */
+static int etcd_check(struct config_objection *objection, const struct config *config)
+{
+    struct address address;
+    if (*config->etcd_address == '\0' &&
+        (*config->etcd_listen == '\0' || address_parse(config->etcd_listen, &address))) {
+        return 0;
+    }
+    if (*config->etcd_listen == '\0') {
+        return refuse(objection, CONFIG_SETTING_etcd_address, "needs the setting etcd_listen");
+    }
+    return addresses_check(objection, CONFIG_SETTING_etcd_listen, config->etcd_listen,
+                           CONFIG_SETTING_etcd_address, config->etcd_address);
+}
+
 /* It may be every address of this machine: nobody is told where it is. */
 static int dns_check(struct config_objection *objection, const struct config *config)
 {
@@ -162,7 +177,7 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                         CONFIG_SETTING_http_address, config->http_address) != 0 ||
         addresses_check(objection, CONFIG_SETTING_raft_listen, config->raft_listen,
                         CONFIG_SETTING_raft_address, config->raft_address) != 0 ||
-        dns_check(objection, config) != 0) {
+        etcd_check(objection, config) != 0 || dns_check(objection, config) != 0) {
         return -1;
     }
     if (config->heartbeat * 2 > config->election_timeout) {

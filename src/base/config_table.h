@@ -48,6 +48,13 @@
     X(text, raft_address, "", 0, 255, NETWORK, MAIN,                                               \
       "HOST:PORT that this node tells other nodes; if empty, raft-listen.",                        \
       "Set it if raft-listen is 0.0.0.0, or if other nodes reach this node by another address.")   \
+    X(text, etcd_listen, "", 0, 255, NETWORK, MORE,                                                \
+      "HOST:PORT where clients of etcd connect, by gRPC or JSON; if empty, there is no gRPC.",     \
+      "Set it, for example to 127.0.0.1:2379, for etcdctl, Kubernetes and other gRPC clients.")    \
+    X(text, etcd_address, "", 0, 255, NETWORK, MORE,                                               \
+      "HOST:PORT that this node tells clients of etcd; if empty, etcd-listen.",                    \
+      "Set it if clients reach etcd-listen by another address. In place of 0.0.0.0 they are told " \
+      "the host of http-address.")                                                                 \
     X(text, dns_listen, "", 0, 255, NETWORK, MORE,                                                 \
       "HOST:PORT where this node answers DNS queries for services; if empty, it answers none.",    \
       "Set it, for example to 127.0.0.1:8600, if programs find services by names such as "         \

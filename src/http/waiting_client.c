@@ -44,17 +44,22 @@ void waiting_client_end(struct waiting_client *client)
     }
 }
 
+bool waiting_has_room(const struct loop *loop)
+{
+    if (atomic_load_explicit(&loop->server->waiters, memory_order_relaxed) <
+        loop->server->options.watches_max) {
+        return true;
+    }
+    metrics_add(METRIC_WATCHES_REFUSED, 1);
+    return false;
+}
+
 int waiting_admit(const struct loop *loop)
 {
     if (!watching_has_leader(loop->watching, clock_now_ms())) {
         return REPLICA_NO_LEADER;
     }
-    if (atomic_load_explicit(&loop->server->waiters, memory_order_relaxed) <
-        loop->server->options.watches_max) {
-        return 0;
-    }
-    metrics_add(METRIC_WATCHES_REFUSED, 1);
-    return REPLICA_BUSY;
+    return waiting_has_room(loop) ? 0 : REPLICA_BUSY;
 }
 
 void waiting_count(struct loop *loop, int change)

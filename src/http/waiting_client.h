@@ -38,6 +38,8 @@ void waiting_client_end(struct waiting_client *client);
 
 /* Whether one more may wait for changes: 0, REPLICA_NO_LEADER or REPLICA_BUSY. */
 int waiting_admit(const struct loop *loop);
+/* The same, with or without a leader. */
+bool waiting_has_room(const struct loop *loop);
 /* One more does so, or one less. */
 void waiting_count(struct loop *loop, int change);
 

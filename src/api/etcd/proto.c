@@ -10,7 +10,7 @@ enum { WIRE_NUMBER = 0, WIRE_8_BYTES = 1, WIRE_BYTES = 2, WIRE_4_BYTES = 5 };
 
 /* ---- Reading ---- */
 
-static bool number_take(struct etcd_bytes *bytes, uint64_t *ret_number)
+bool proto_number_take(struct etcd_bytes *bytes, uint64_t *ret_number)
 {
     uint64_t number = 0;
 
@@ -33,19 +33,19 @@ bool proto_next(struct etcd_bytes *message, struct proto_field *ret_field)
     uint64_t tag, length;
 
     while (rest.n > 0) {
-        if (!number_take(&rest, &tag) || tag >> 3 == 0 || tag >> 3 > INT32_MAX) {
+        if (!proto_number_take(&rest, &tag) || tag >> 3 == 0 || tag >> 3 > INT32_MAX) {
             return false;
         }
         *ret_field = (struct proto_field){.tag = (unsigned)tag};
         switch (tag & 7) {
         case WIRE_NUMBER:
-            if (!number_take(&rest, &ret_field->value)) {
+            if (!proto_number_take(&rest, &ret_field->value)) {
                 return false;
             }
             *message = rest;
             return true;
         case WIRE_BYTES:
-            if (!number_take(&rest, &length) || length > rest.n) {
+            if (!proto_number_take(&rest, &length) || length > rest.n) {
                 return false;
             }
             ret_field->bytes = (struct etcd_bytes){rest.at, (size_t)length};

@@ -18,6 +18,8 @@ struct proto_field {
 /* Takes the next field out of a message. False: the message has ended, or the rest cannot be read: then
  * message->n is not 0. Fields of other types are passed over. */
 bool proto_next(struct etcd_bytes *message, struct proto_field *ret_field);
+/* Takes the next number out of a packed list. False: as above. */
+bool proto_number_take(struct etcd_bytes *bytes, uint64_t *ret_number);
 
 /* Room for one number with its field. */
 #define PROTO_NUMBER_BYTES 20

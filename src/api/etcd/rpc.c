@@ -19,9 +19,13 @@ static const struct grpc_method *find(const char *path, size_t length)
         const struct rpc_method *methods;
         size_t n;
     } groups[] = {
-        {rpc_kv_methods, rpc_kv_n},           {rpc_lease_methods, rpc_lease_n},
-        {rpc_cluster_methods, rpc_cluster_n}, {rpc_maintenance_methods, rpc_maintenance_n},
-        {rpc_auth_methods, rpc_auth_n},       {rpc_health_methods, rpc_health_n},
+        {rpc_kv_methods, rpc_kv_n},
+        {rpc_watch_methods, rpc_watch_n},
+        {rpc_lease_methods, rpc_lease_n},
+        {rpc_cluster_methods, rpc_cluster_n},
+        {rpc_maintenance_methods, rpc_maintenance_n},
+        {rpc_auth_methods, rpc_auth_n},
+        {rpc_health_methods, rpc_health_n},
     };
 
     for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {

@@ -72,8 +72,8 @@ void *rpc_room(struct proto_reader *reader, size_t size);
 
 /* One table for each group. */
 extern const struct rpc_method rpc_kv_methods[], rpc_lease_methods[], rpc_cluster_methods[],
-    rpc_maintenance_methods[], rpc_auth_methods[], rpc_health_methods[];
+    rpc_maintenance_methods[], rpc_auth_methods[], rpc_health_methods[], rpc_watch_methods[];
 extern const size_t rpc_kv_n, rpc_lease_n, rpc_cluster_n, rpc_maintenance_n, rpc_auth_n,
-    rpc_health_n;
+    rpc_health_n, rpc_watch_n;
 
 #endif

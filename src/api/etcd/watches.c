@@ -408,7 +408,7 @@ void watches_create(struct watches *watches, const struct etcd_watch_create *cre
         watch_refuse(watches, watch, "mvcc: watcher range is empty");
     } else if (done && watch->id != 0 && watch_find(watches, watch->id) != NULL) {
         watch_refuse(watches, watch, "mvcc: duplicate watch ID provided on the WatchStream");
-    } else if (done && waiting_admit(watches->loop) != 0) {
+    } else if (done && !waiting_has_room(watches->loop)) {
         watch_refuse(watches, watch, etcd_error_text(ETCD_BUSY));
     } else {
         done = done && watch_begin(watches, watch, &span);
