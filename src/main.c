@@ -407,6 +407,7 @@ static int http_open(struct node *node)
         .buffers_bytes_max = node->memory.buffers.bytes,
         .forward = config->forward,
         .name = replica_name(node->replica),
+        .datacenter = config->datacenter,
         .allowed_origins = config->http_allowed_origins,
         .api = &api_routes,
         .grpc_api = &etcd_rpc,

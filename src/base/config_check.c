@@ -87,6 +87,16 @@ static int dns_check(struct config_objection *objection, const struct config *co
                         config->dns_listen);
 }
 
+/* It is a label in DNS. */
+static int datacenter_check(struct config_objection *objection, const struct config *config)
+{
+    const char *name = config->datacenter;
+    return name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_")] == '\0'
+               ? 0
+               : refuse(objection, CONFIG_SETTING_datacenter,
+                        "\"%s\" may have only small letters, digits, - and _", name);
+}
+
 static int join_check(struct config_objection *objection, const struct config *config)
 {
     const char *at = config->join;
@@ -170,7 +180,7 @@ int config_check(const struct config *config, struct config_objection *ret_objec
     if (folder_check(objection, CONFIG_SETTING_data_dir, config->data_dir) != 0 ||
         folder_check(objection, CONFIG_SETTING_cold_dir, config->cold_dir) != 0 ||
         name_check(objection, config) != 0 || join_check(objection, config) != 0 ||
-        restore_check(objection, config) != 0) {
+        restore_check(objection, config) != 0 || datacenter_check(objection, config) != 0) {
         return -1;
     }
     if (addresses_check(objection, CONFIG_SETTING_http_listen, config->http_listen,

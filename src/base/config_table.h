@@ -59,6 +59,9 @@
       "HOST:PORT where this node answers DNS queries for services; if empty, it answers none.",    \
       "Set it, for example to 127.0.0.1:8600, if programs find services by names such as "         \
       "web.service.consul.")                                                                       \
+    X(text, datacenter, "dc1", 1, 63, NETWORK, MORE,                                               \
+      "Name of the data centre, for clients of Consul and in DNS. The same on all nodes.",         \
+      "Set it if clients name the data centre of a Consul that this cluster replaces.")            \
     X(list, http_allowed_origins, "", 0, 4096, NETWORK, MORE,                                      \
       "Origins whose web pages may use this node, such as https://ui.example; * allows all.",      \
       "Set it if a web page from another server calls the API.")                                   \

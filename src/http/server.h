@@ -38,6 +38,7 @@ struct http_server_options {
     uint64_t buffers_bytes_max;
     bool forward;                    /* Ask the leader for clients instead of redirecting them */
     const char *name;                /* Of this node, for answers */
+    const char *datacenter;          /* For Consul's clients; borrowed */
     const char *allowed_origins;     /* Of web pages, separated by commas. "*": any; NULL: none */
     const struct http_api *api;      /* Answers the requests: api/routes.h */
     const struct grpc_api *grpc_api; /* Answers calls of gRPC; NULL: there are no methods */

@@ -88,8 +88,7 @@ bool query_check(h2o_req_t *req, struct loop *loop)
 {
     h2o_iovec_t datacenter = query_value(req, "dc");
 
-    if (datacenter.len == 0 ||
-        h2o_memis(datacenter.base, datacenter.len, H2O_STRLIT(CONSUL_DATACENTER))) {
+    if (datacenter.len == 0 || strcmp(datacenter.base, loop->server->options.datacenter) == 0) {
         return true;
     }
     answer_text(req, loop, 500, "No path to datacenter");
