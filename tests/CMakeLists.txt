@@ -264,6 +264,17 @@ if(NOT TIERKV_SANITIZE)
   set_tests_properties(install/libraries PROPERTIES LABELS install TIMEOUT 1200 PROCESSORS 2)
 endif()
 
+# Real clients of etcd and Consul, in their short form.
+if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
+  file(GLOB stories CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/clients clients/*/story*)
+  foreach(story ${stories})
+    get_filename_component(name ${story} DIRECTORY)
+    add_test(NAME clients/${name}
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run --short --server $<TARGET_FILE:tierkvd> ${name})
+    set_tests_properties(clients/${name} PROPERTIES LABELS clients TIMEOUT ${time_max_s})
+  endforeach()
+endif()
+
 if(TIERKV_FUZZ)
   add_custom_target(fuzzers)
   file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/*_fuzz.c)
