@@ -412,6 +412,7 @@ static int http_open(struct node *node)
         .api = &api_routes,
         .grpc_api = &etcd_rpc,
         .feed = node->feed,
+        .naming = replica_naming(node->replica),
         .replica = node->replica,
         .tiers = node->storage.tiers,
         .backups = node->backups,
@@ -432,8 +433,8 @@ static int http_open(struct node *node)
 static int dns_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
-    return dns_service_open(&node->dns, node->config.dns_listen, node->replica, error_text,
-                            sizeof(error_text)) == 0
+    return dns_service_open(&node->dns, node->config.dns_listen, node->config.datacenter,
+                            node->replica, error_text, sizeof(error_text)) == 0
                ? 0
                : fail_start("DNS queries cannot be served", error_text);
 }

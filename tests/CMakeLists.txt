@@ -33,6 +33,7 @@ set(libs_tiers tierkv_tiers m PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_XXHASH Pk
                PkgConfig::TIERKV_URING)
 set(libs_command tierkv_command tierkv_tiers)
 set(libs_state tierkv_state tierkv_command tierkv_tiers)
+set(libs_naming tierkv_naming)
 set(libs_log tierkv_log)
 set(libs_history tierkv_history)
 set(libs_raft tierkv_raft)
@@ -79,7 +80,7 @@ if(traces_folder)
 endif()
 
 # Modules whose code several threads run.
-set(concurrent_modules api base dns http log raft tiers)
+set(concurrent_modules api base dns http log naming raft tiers)
 # Tests among theirs that run one thread, at length.
 set(single_threaded_tests log_log_test tiers_cold_scan_test tiers_hot_table_test tiers_mover_copies_test
                           tiers_mover_gather_test tiers_mover_mover_test

@@ -117,6 +117,15 @@ static bool op_of_txn(const struct command_op *op)
     return false;
 }
 
+static bool op_of_naming(const struct command_op *op)
+{
+    if (op->type == COMMAND_OP_REQUEST) {
+        return op_of_txn(op);
+    }
+    return (op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_DELETE) && op_plain(op) &&
+           op->key_len == 1 && op->flags == 0 && op->expires_ms == 0;
+}
+
 /* Whether a command of this type may have this operation. */
 static bool op_valid(enum command_type type, const struct command_op *op)
 {
@@ -129,6 +138,8 @@ static bool op_valid(enum command_type type, const struct command_op *op)
         return op_of_write(op);
     case COMMAND_TXN:
         return op_of_txn(op);
+    case COMMAND_NAMING:
+        return op_of_naming(op);
     case COMMAND_EXPIRE:
         return op->type == COMMAND_OP_DELETE && op_plain(op) && op->value_len == 0 &&
                op->flags != 0 && op->expires_ms != 0;
@@ -161,7 +172,7 @@ struct order {
 
 static bool order_goes_on(struct order *order, enum command_type type, const struct command_op *op)
 {
-    if (type != COMMAND_TXN) {
+    if (type != COMMAND_TXN && type != COMMAND_NAMING) {
         return true;
     }
     unsigned rank = op_rank(op);
@@ -176,6 +187,7 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
     switch (type) {
     case COMMAND_WRITE:
     case COMMAND_LEASE_LEFT:
+    case COMMAND_NAMING:
     case COMMAND_EXPIRE:
         return n_ops >= 1 && n_ops <= COMMAND_OPS_MAX;
     case COMMAND_TXN:

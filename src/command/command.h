@@ -54,6 +54,10 @@
  *   lock          key          as put; its lease becomes the holder
  *   unlock        key          as put; its lease must be the holder
  *
+ * NAMING may begin with a request. Its other operations are steps: the key is one byte, an enum
+ * naming_verb, and the value an item (naming/item.h). Steps that may need more room are puts, the
+ * others deletes.
+ *
  * A range ends before its end. An empty end means that there is none. Each content has exactly one
  * encoding.
  *
@@ -88,6 +92,7 @@ enum command_type {
     COMMAND_LEASE_LEFT = 10, /* Notes how long leases still last, for the next leader */
     COMMAND_EXPIRE = 11,     /* Deletes keys whose time is over */
     COMMAND_COMPACT = 12, /* Versions before that revision count as removed: see state_observers */
+    COMMAND_NAMING = 13,  /* Changes services, their nodes and checks: all steps, or none */
 };
 #define COMMAND_LEVEL_NOW 1
 

@@ -22,16 +22,21 @@ size_t command_ops(const void *command)
     return little_endian_get((const unsigned char *)command + OPS_AT, 2);
 }
 
+static bool may_have_request(const void *command)
+{
+    return type_of(command) == COMMAND_TXN || type_of(command) == COMMAND_NAMING;
+}
+
 bool command_has_request(const void *command)
 {
-    return type_of(command) == COMMAND_TXN &&
+    return may_have_request(command) &&
            ((const unsigned char *)command)[HEAD_BYTES] == COMMAND_OP_REQUEST;
 }
 
 bool command_takes_request(const void *command)
 {
     return type_of(command) == COMMAND_WRITE ||
-           (type_of(command) == COMMAND_TXN && !command_has_request(command));
+           (may_have_request(command) && !command_has_request(command));
 }
 
 void *command_with_request(const void *command, size_t bytes,
@@ -44,7 +49,7 @@ void *command_with_request(const void *command, size_t bytes,
     }
     assert(command_takes_request(command));
     memcpy(changed, command, HEAD_BYTES);
-    changed[0] = COMMAND_TXN;
+    changed[0] = type_of(command) == COMMAND_WRITE ? COMMAND_TXN : type_of(command);
     little_endian_put(changed + OPS_AT, command_ops(command) + 1, 2);
     unsigned char *op = changed + HEAD_BYTES;
     memset(op, 0, OP_HEAD_BYTES);

@@ -6,11 +6,26 @@
 
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define ALIASES_MAX              3
 #define NAME_SERVERS_MAX         3
 #define ADDRESS_RECORD_BYTES_MIN 16
+
+struct dns_answer {
+    struct dns_question question; /* To look up: a service or a node */
+    size_t instances_max;         /* That the response may need */
+    const char *datacenter;
+    char text[NS_MAXDNAME]; /* Of the question */
+    struct dns_query query;
+    struct dns_response response;
+    int rcode;
+    unsigned aliases; /* Followed so far */
+    size_t zone;      /* Offset of the name "consul" in the response, if the question is below it */
+    uint32_t serial;
+};
 
 /* Takes the latest records back if they failed. */
 static void response_settle(struct dns_response *response, const struct dns_response *before)
@@ -58,7 +73,7 @@ static void question_set(struct dns_answer *answer, const char *name)
     const size_t n = strlen(name);
     snprintf(answer->text, sizeof(answer->text), "%.*s", (int)n - (n > 0 && name[n - 1] == '.'),
              name);
-    answer->question = dns_question_parse(answer->text, answer->query.type);
+    answer->question = dns_question_parse(answer->text, answer->query.type, answer->datacenter);
     switch (answer->question.subject) {
     case DNS_SUBJECT_FOREIGN:
         answer->rcode = answer->aliases == 0 ? ns_r_refused : ns_r_noerror;
@@ -78,8 +93,9 @@ static void question_set(struct dns_answer *answer, const char *name)
     }
 }
 
-bool dns_answer_begin(struct dns_answer *answer, const uint8_t *query, size_t n, bool by_udp,
-                      uint8_t *response, uint32_t serial, uint64_t random)
+/* False: no response is due. */
+static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t n, bool by_udp,
+                         uint8_t *response)
 {
     int rcode = ns_r_noerror;
     if (!dns_query_read(query, n, &answer->query, &rcode)) {
@@ -93,10 +109,8 @@ bool dns_answer_begin(struct dns_answer *answer, const uint8_t *query, size_t n,
     const size_t most = size / ADDRESS_RECORD_BYTES_MIN;
     answer->instances_max = most < DNS_INSTANCES_MAX ? most : DNS_INSTANCES_MAX;
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
-    answer->by_udp = by_udp;
     answer->aliases = 0;
-    answer->serial = serial;
-    answer->random = random | 1;
+    answer->serial = (uint32_t)time(NULL);
     answer->rcode = rcode;
     if (rcode != ns_r_noerror) {
         return true;
@@ -114,7 +128,7 @@ bool dns_answer_begin(struct dns_answer *answer, const uint8_t *query, size_t n,
     return true;
 }
 
-bool dns_answer_wants(const struct dns_answer *answer)
+static bool needs_lookup(const struct dns_answer *answer)
 {
     return answer->question.subject == DNS_SUBJECT_SERVICE ||
            answer->question.subject == DNS_SUBJECT_NODE;
@@ -172,25 +186,14 @@ static bool is_repeated(const struct dns_instance *const *instances, size_t n,
     return false;
 }
 
-/* A small generator is enough to spread clients over the instances. */
-static size_t random_below(struct dns_answer *answer, size_t limit)
+static void instances_shuffle(const struct dns_instance *instances, size_t n,
+                              const struct dns_instance **ret_shuffled)
 {
-    answer->random ^= answer->random << 13;
-    answer->random ^= answer->random >> 7;
-    answer->random ^= answer->random << 17;
-    return answer->random % limit;
-}
-
-static size_t shuffle(struct dns_answer *answer, const struct dns_instance *instances, size_t n,
-                      const struct dns_instance **ret_shuffled)
-{
-    n = n < DNS_INSTANCES_MAX ? n : DNS_INSTANCES_MAX;
     for (size_t i = 0; i < n; i++) {
-        const size_t place = random_below(answer, i + 1);
-        ret_shuffled[i] = ret_shuffled[place];
+        const size_t place = (size_t)random() % (i + 1);
+        ret_shuffled[i] = place < i ? ret_shuffled[place] : NULL;
         ret_shuffled[place] = &instances[i];
     }
-    return n;
 }
 
 static void servers_answer(struct dns_answer *answer, const struct dns_instance **instances,
@@ -198,21 +201,22 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
 {
     const uint16_t type = answer->query.type;
     size_t n_servers = 0;
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < n && n_servers < answer->instances_max; i++) {
         if (!is_repeated(instances, n_servers, instances[i], true)) {
             instances[n_servers++] = instances[i];
         }
     }
     if (type == ns_t_srv) {
         dns_add_servers(&answer->response, ns_s_an, answer->response.owner, ns_t_srv, instances,
-                        n_servers);
+                        n_servers, answer->datacenter);
         return;
     }
     if (type == ns_t_soa) {
         dns_add_zone(&answer->response, ns_s_an, answer->zone, answer->serial);
     }
     dns_add_servers(&answer->response, type == ns_t_soa ? ns_s_ns : ns_s_an, answer->zone, ns_t_ns,
-                    instances, n_servers < NAME_SERVERS_MAX ? n_servers : NAME_SERVERS_MAX);
+                    instances, n_servers < NAME_SERVERS_MAX ? n_servers : NAME_SERVERS_MAX,
+                    answer->datacenter);
 }
 
 /* An alias must be alone: it counts only if no instance has an address of the right kind. */
@@ -239,14 +243,15 @@ static void addresses_answer(struct dns_answer *answer, const struct dns_instanc
     }
 }
 
-void dns_answer_add(struct dns_answer *answer, int status, const struct dns_instance *instances,
-                    size_t n)
+static void lookup_answer(struct dns_answer *answer, const struct dns_names *names)
 {
+    struct dns_instance instances[DNS_INSTANCES_MAX];
+    const int n = names->find(names->context, &answer->question, instances);
     const enum dns_subject subject = answer->question.subject;
     const uint16_t type = answer->query.type;
     const struct dns_instance *shuffled[DNS_INSTANCES_MAX];
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
-    if (status != 0) {
+    if (n < 0) {
         answer->rcode = answer->aliases == 0 ? ns_r_servfail : ns_r_noerror;
         return;
     }
@@ -257,18 +262,26 @@ void dns_answer_add(struct dns_answer *answer, int status, const struct dns_inst
     if (subject == DNS_SUBJECT_NODE) {
         node_answer(answer, instances[0]);
     } else {
-        n = shuffle(answer, instances, n, shuffled);
+        instances_shuffle(instances, (size_t)n, shuffled);
         (type == ns_t_srv || type == ns_t_soa || type == ns_t_ns
              ? servers_answer
-             : addresses_answer)(answer, shuffled, n);
+             : addresses_answer)(answer, shuffled, (size_t)n);
     }
-    if (!dns_answer_wants(answer)) {
+    if (!needs_lookup(answer)) {
         refuse(answer, ns_r_noerror);
     }
 }
 
-size_t dns_answer_end(struct dns_answer *answer)
+size_t dns_answer(const struct dns_names *names, const uint8_t *query, size_t n, bool by_udp,
+                  uint8_t *ret_response)
 {
-    answer->response.truncated = answer->response.truncated && answer->by_udp;
-    return dns_response_end(&answer->response, &answer->query, answer->rcode);
+    struct dns_answer answer = {.datacenter = names->datacenter};
+    if (!answer_begin(&answer, query, n, by_udp, ret_response)) {
+        return 0;
+    }
+    while (needs_lookup(&answer)) {
+        lookup_answer(&answer, names);
+    }
+    answer.response.truncated = answer.response.truncated && by_udp;
+    return dns_response_end(&answer.response, &answer.query, answer.rcode);
 }

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
+#include <strings.h>
 
 /* A dot within a label has a backslash before it. */
 static char *last_label(char *text)
@@ -41,7 +42,7 @@ static enum dns_subject subject_of(const char *label)
 }
 
 /* Cuts the text down to what stands before the kind of the name. */
-static enum dns_subject subject_cut(char *text, uint16_t type)
+static enum dns_subject subject_cut(char *text, uint16_t type, const char *datacenter)
 {
     bool has_datacenter = false, is_elsewhere = false;
     while (*text != '\0') {
@@ -58,7 +59,7 @@ static enum dns_subject subject_cut(char *text, uint16_t type)
             break;
         }
         has_datacenter = true;
-        is_elsewhere = strcmp(label, DNS_DATACENTER) != 0;
+        is_elsewhere = strcasecmp(label, datacenter) != 0;
         label_cut(text, label);
     }
     return DNS_SUBJECT_NOTHING;
@@ -79,7 +80,7 @@ static struct dns_question service_read(char *text)
     return (struct dns_question){DNS_SUBJECT_SERVICE, text + 1, is_any ? NULL : tag};
 }
 
-struct dns_question dns_question_parse(char *text, uint16_t type)
+struct dns_question dns_question_parse(char *text, uint16_t type, const char *datacenter)
 {
     for (char *at = text; *at != '\0'; at++) {
         *at = (char)tolower((unsigned char)*at);
@@ -94,7 +95,7 @@ struct dns_question dns_question_parse(char *text, uint16_t type)
     label_cut(text, label);
     /* Nobody registers names that need an escape. */
     const enum dns_subject subject =
-        strchr(text, '\\') != NULL ? DNS_SUBJECT_NOTHING : subject_cut(text, type);
+        strchr(text, '\\') != NULL ? DNS_SUBJECT_NOTHING : subject_cut(text, type, datacenter);
     if (subject == DNS_SUBJECT_NOTHING || *text == '\0') {
         return (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
     }

@@ -4,9 +4,6 @@
 
 #include <stdint.h>
 
-/* The only data centre */
-#define DNS_DATACENTER "dc1"
-
 enum dns_subject {
     DNS_SUBJECT_FOREIGN, /* Outside of "consul" */
     DNS_SUBJECT_ZONE,    /* Who serves the names: types SOA and NS */
@@ -23,6 +20,6 @@ struct dns_question {
 };
 
 /* Changes the text. The result points into it. */
-struct dns_question dns_question_parse(char *text, uint16_t type);
+struct dns_question dns_question_parse(char *text, uint16_t type, const char *datacenter);
 
 #endif

@@ -1,8 +1,6 @@
 /* See records.h. */
 #include "dns/records.h"
 
-#include "dns/question.h"
-
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -69,8 +67,10 @@ static void put_text(struct dns_response *response, const char *text, size_t n)
 void dns_add_metadata(struct dns_response *response, ns_sect section, size_t owner,
                       const struct dns_instance *node)
 {
+    const char *next = node->node_meta;
     for (size_t i = 0; i < node->n_node_meta; i++) {
-        const char *name = node->node_meta[2 * i], *value = node->node_meta[2 * i + 1];
+        const char *name = next, *value = name + strlen(name) + 1;
+        next = value + strlen(value) + 1;
         char text[1024];
         const bool is_plain = strncasecmp(name, PLAIN_META_PREFIX, strlen(PLAIN_META_PREFIX)) == 0;
         const int n = snprintf(text, sizeof(text), "%s%s%s", is_plain ? "" : name,
@@ -97,30 +97,38 @@ void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, 
 
 /* ------------------------------------------------------------------------------------- servers */
 
+/* Resolvers drop targets with other letters, such as the colons of a node that is named by its address. */
+static bool is_host_name(const char *name)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    return name[strspn(name, letters)] == '\0';
+}
+
 /* An instance with an address of its own has no name: the digits of the address become one. */
 static void put_target(struct dns_response *response, const struct dns_instance *instance,
-                       const struct dns_place *place)
+                       const struct dns_place *place, const char *datacenter)
 {
     char name[NS_MAXDNAME];
     if (place->family == AF_UNSPEC) {
         dns_put_name(response, place->text);
         return;
     }
-    if (*instance->address == '\0') {
-        snprintf(name, sizeof(name), "%s.node." DNS_DATACENTER ".consul", instance->node);
+    if (*instance->address == '\0' && is_host_name(instance->node)) {
+        snprintf(name, sizeof(name), "%s.node.%s.consul", instance->node, datacenter);
     } else {
         char *end = name;
         for (size_t i = 0; i < address_bytes(place); i++) {
             end += sprintf(end, "%02x", place->address[i]);
         }
-        strcpy(end, ".addr." DNS_DATACENTER ".consul");
+        snprintf(end, sizeof(name) - (size_t)(end - name), ".addr.%s.consul", datacenter);
     }
     dns_put_name(response, name);
 }
 
 /* Returns the offset of the target. */
 static size_t server_add(struct dns_response *response, ns_sect section, size_t owner,
-                         uint16_t type, const struct dns_instance *instance)
+                         uint16_t type, const struct dns_instance *instance, const char *datacenter)
 {
     const struct dns_place place = dns_place_of(instance);
     dns_record_begin(response, owner, type);
@@ -130,7 +138,7 @@ static size_t server_add(struct dns_response *response, ns_sect section, size_t 
         dns_put_u16(response, instance->port);
     }
     const size_t target = response->length;
-    put_target(response, instance, &place);
+    put_target(response, instance, &place, datacenter);
     dns_record_end(response, section);
     return target;
 }
@@ -148,7 +156,7 @@ static void target_describe(struct dns_response *response, size_t target,
 }
 
 void dns_add_servers(struct dns_response *response, ns_sect section, size_t owner, uint16_t type,
-                     const struct dns_instance *const *instances, size_t n)
+                     const struct dns_instance *const *instances, size_t n, const char *datacenter)
 {
     struct {
         const struct dns_instance *instance;
@@ -157,7 +165,7 @@ void dns_add_servers(struct dns_response *response, ns_sect section, size_t owne
     size_t n_targets = 0, targets_bytes = 0;
     for (size_t i = 0; i < n; i++) {
         const struct dns_response before = *response;
-        const size_t name = server_add(response, section, owner, type, instances[i]);
+        const size_t name = server_add(response, section, owner, type, instances[i], datacenter);
         const struct dns_response after = *response;
         /* Only to see whether there is room. */
         target_describe(response, name, instances[i]);

@@ -30,6 +30,6 @@ void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, 
  * everything fits, the last instances are left out with their addresses, and the response counts as
  * truncated. */
 void dns_add_servers(struct dns_response *response, ns_sect section, size_t owner, uint16_t type,
-                     const struct dns_instance *const *instances, size_t n);
+                     const struct dns_instance *const *instances, size_t n, const char *datacenter);
 
 #endif

@@ -19,9 +19,9 @@
 
 struct dns_server {
     int epoll;
-    struct dns_watch stop, found; /* To end the thread; look-ups have completed */
+    struct dns_watch stop; /* To end the thread */
     struct listeners udp_listeners, tcp_listeners;
-    struct dns_exchanges exchanges;
+    const struct dns_names *names;
     struct dns_udp udp;
     struct dns_tcp tcp;
     pthread_t thread;
@@ -30,7 +30,6 @@ struct dns_server {
 static void *server_run(void *argument)
 {
     struct dns_server *server = argument;
-    const struct dns_names *names = server->exchanges.names;
     pthread_setname_np(pthread_self(), "dns");
     for (;;) {
         struct epoll_event event;
@@ -41,11 +40,7 @@ static void *server_run(void *argument)
         if (watch == &server->stop) {
             return NULL;
         }
-        if (watch == &server->found) {
-            names->complete(names->context);
-        } else {
-            watch->ready(watch, event.events);
-        }
+        watch->ready(watch, event.events);
     }
 }
 
@@ -74,20 +69,15 @@ static int sockets_bind(struct dns_server *server, const char *listen, char *err
 
 static int loop_open(struct dns_server *server)
 {
-    const struct dns_names *names = server->exchanges.names;
     server->epoll = epoll_create1(EPOLL_CLOEXEC);
     server->stop.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    server->found.fd = names->descriptor(names->context);
     if (server->epoll < 0 || server->stop.fd < 0 ||
-        dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->stop, EPOLLIN) != 0 ||
-        (server->found.fd >= 0 &&
-         dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->found, EPOLLIN) != 0)) {
+        dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->stop, EPOLLIN) != 0) {
         return -1;
     }
-    return dns_udp_open(&server->udp, server->epoll, &server->udp_listeners, &server->exchanges) ==
-                       0 &&
+    return dns_udp_open(&server->udp, server->epoll, &server->udp_listeners, server->names) == 0 &&
                    dns_tcp_open(&server->tcp, server->epoll, &server->tcp_listeners,
-                                &server->exchanges) == 0
+                                server->names) == 0
                ? 0
                : -1;
 }
@@ -95,7 +85,6 @@ static int loop_open(struct dns_server *server)
 static void server_free(struct dns_server *server)
 {
     dns_tcp_close(&server->tcp);
-    dns_exchanges_free(&server->exchanges);
     listeners_close(&server->udp_listeners);
     listeners_close(&server->tcp_listeners);
     if (server->stop.fd >= 0) {
@@ -116,7 +105,7 @@ int dns_server_start(const char *listen, const struct dns_names *names,
         return -1;
     }
     server->epoll = server->stop.fd = -1;
-    server->exchanges.names = names;
+    server->names = names;
     if (sockets_bind(server, listen, error_text, error_text_size) != 0) {
         server_free(server);
         return -1;

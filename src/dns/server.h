@@ -15,8 +15,7 @@ struct dns_server;
 int dns_server_start(const char *listen, const struct dns_names *names,
                      struct dns_server **ret_server, char *error_text, size_t error_text_size);
 uint16_t dns_server_port(const struct dns_server *server);
-/* Drops what is in progress, and waits for the thread. Look-ups that have not completed must never do so.
- * `server` may be NULL. */
+/* Drops what is in progress, and waits for the thread. `server` may be NULL. */
 void dns_server_stop(struct dns_server *server);
 
 #endif

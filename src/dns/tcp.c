@@ -20,9 +20,7 @@
 #define QUERY_BYTES_MAX   DNS_UDP_BYTES_MAX
 
 struct reply {
-    struct dns_exchange exchange;
-    struct dns_connection *connection; /* NULL: closed meanwhile */
-    size_t length, sent;               /* With the length in front */
+    size_t length, sent; /* With the length in front */
     uint8_t bytes[LENGTH_BYTES + DNS_MESSAGE_BYTES_MAX];
 };
 
@@ -32,7 +30,6 @@ struct dns_connection {
     struct dns_connection *older, *newer;
     uint64_t end_ms;
     struct reply *reply; /* To the query in progress */
-    bool goes_on;        /* In connection_go_on() */
     size_t n_read;
     uint8_t read[LENGTH_BYTES + QUERY_BYTES_MAX];
 };
@@ -61,11 +58,7 @@ static void connection_close(struct dns_connection *connection)
 {
     connection_unlink(connection);
     connection->tcp->n_connections--;
-    if (connection->reply != NULL && connection->reply->length == 0) {
-        connection->reply->connection = NULL; /* Its look-up goes on */
-    } else {
-        free(connection->reply);
-    }
+    free(connection->reply);
     close(connection->watch.fd);
     free(connection);
 }
@@ -89,39 +82,21 @@ static bool reply_send(struct dns_connection *connection)
     return true;
 }
 
-static void connection_go_on(struct dns_connection *connection);
-
-static void reply_ready(struct dns_exchange *exchange, size_t length)
-{
-    struct reply *reply = (struct reply *)exchange;
-    struct dns_connection *connection = reply->connection;
-    if (connection == NULL) {
-        free(reply);
-        return;
-    }
-    reply->bytes[0] = (uint8_t)(length >> 8);
-    reply->bytes[1] = (uint8_t)length;
-    reply->length = LENGTH_BYTES + length;
-    if (!connection->goes_on) {
-        connection_go_on(connection);
-    }
-}
-
-/* Begins to answer the next query that has arrived. Returns false if that is impossible. */
-static bool query_begin(struct dns_connection *connection, size_t length)
+/* Answers the next query that has arrived. Returns false if that is impossible. */
+static bool query_answer(struct dns_connection *connection, size_t length)
 {
     struct reply *reply = malloc(sizeof(*reply));
     if (reply == NULL) {
         return false;
     }
-    reply->exchange.finished = reply_ready;
-    reply->connection = connection;
-    reply->length = 0;
+    const size_t n = dns_answer(connection->tcp->names, connection->read + LENGTH_BYTES, length,
+                                false, reply->bytes + LENGTH_BYTES);
+    reply->bytes[0] = (uint8_t)(n >> 8);
+    reply->bytes[1] = (uint8_t)n;
+    reply->length = LENGTH_BYTES + n;
     reply->sent = 0;
     connection->reply = reply;
     metrics_add(METRIC_DNS_QUERIES_TCP, 1);
-    dns_exchange_begin(connection->tcp->exchanges, &reply->exchange,
-                       connection->read + LENGTH_BYTES, length, false, reply->bytes + LENGTH_BYTES);
     connection->n_read -= LENGTH_BYTES + length;
     memmove(connection->read, connection->read + LENGTH_BYTES + length, connection->n_read);
     return true;
@@ -133,9 +108,6 @@ static uint32_t connection_advance(struct dns_connection *connection)
 {
     for (;;) {
         const struct reply *reply = connection->reply;
-        if (reply != NULL && reply->length == 0) {
-            return 0;
-        }
         if (reply != NULL) {
             if (reply->length == LENGTH_BYTES || !reply_send(connection)) {
                 return UINT32_MAX;
@@ -154,7 +126,7 @@ static uint32_t connection_advance(struct dns_connection *connection)
         if (connection->n_read < LENGTH_BYTES + length) {
             return EPOLLIN;
         }
-        if (!query_begin(connection, length)) {
+        if (!query_answer(connection, length)) {
             return UINT32_MAX;
         }
     }
@@ -162,9 +134,7 @@ static uint32_t connection_advance(struct dns_connection *connection)
 
 static void connection_go_on(struct dns_connection *connection)
 {
-    connection->goes_on = true;
     const uint32_t events = connection_advance(connection);
-    connection->goes_on = false;
     if (events == UINT32_MAX ||
         dns_watch_set(connection->tcp->epoll, EPOLL_CTL_MOD, &connection->watch, events) != 0) {
         connection_close(connection);
@@ -232,9 +202,9 @@ static void on_client(struct dns_watch *watch, uint32_t events)
 }
 
 int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listeners,
-                 struct dns_exchanges *exchanges)
+                 const struct dns_names *names)
 {
-    *tcp = (struct dns_tcp){.exchanges = exchanges, .epoll = epoll};
+    *tcp = (struct dns_tcp){.names = names, .epoll = epoll};
     for (size_t i = 0; i < listeners->n; i++) {
         struct dns_tcp_listener *listener = &tcp->listeners[tcp->n_listeners++];
         *listener = (struct dns_tcp_listener){.watch = {listeners->fds[i], on_client}, .tcp = tcp};

@@ -6,7 +6,7 @@
 #define TIERKV_DNS_TCP_H
 
 #include "base/listeners.h"
-#include "dns/exchange.h"
+#include "dns/answer.h"
 #include "dns/watch.h"
 
 #include <stdbool.h>
@@ -19,7 +19,7 @@ struct dns_tcp_listener {
 };
 
 struct dns_tcp {
-    struct dns_exchanges *exchanges;
+    const struct dns_names *names;
     int epoll;
     struct dns_tcp_listener listeners[LISTENERS_MAX];
     size_t n_listeners;
@@ -30,7 +30,7 @@ struct dns_tcp {
 
 /* Watches the sockets, which stay the caller's, and listens. Returns 0, or -1 with errno. */
 int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listeners,
-                 struct dns_exchanges *exchanges);
+                 const struct dns_names *names);
 /* Closes connections that took too long. Returns the milliseconds until the next call is due; -1: none
  * is. */
 int dns_tcp_expire(struct dns_tcp *tcp);

@@ -3,7 +3,7 @@
 #define TIERKV_DNS_UDP_H
 
 #include "base/listeners.h"
-#include "dns/exchange.h"
+#include "dns/answer.h"
 #include "dns/watch.h"
 
 struct dns_udp_socket {
@@ -12,13 +12,12 @@ struct dns_udp_socket {
 };
 
 struct dns_udp {
-    struct dns_exchanges *exchanges;
-    size_t n_in_progress;
+    const struct dns_names *names;
     struct dns_udp_socket sockets[LISTENERS_MAX];
 };
 
 /* Watches the sockets, which stay the caller's. Returns 0, or -1 with errno. */
 int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listeners,
-                 struct dns_exchanges *exchanges);
+                 const struct dns_names *names);
 
 #endif

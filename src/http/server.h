@@ -12,6 +12,7 @@ struct backups;
 struct http_api;
 struct feed;
 struct grpc_api;
+struct naming_registry;
 struct replica;
 struct tiers;
 struct http_server;
@@ -45,6 +46,7 @@ struct http_server_options {
     struct replica *replica;         /* Borrowed */
     struct tiers *tiers;             /* Borrowed */
     struct feed *feed;               /* Borrowed; with a port for each loop */
+    struct naming_registry *naming;  /* Borrowed; NULL: there are no services */
     struct backups *backups;         /* Borrowed */
     struct tiers_cost_tiers tier_prices;    /* Defaults of /tiers/cost: price per GB and month */
     struct tiers_cost_tiers tier_latencies; /* and latency of a read in microseconds */

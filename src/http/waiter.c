@@ -160,8 +160,9 @@ static bool is_over(const struct waiter *waiter, uint64_t now)
 {
     uint64_t until = waiter->client.until_ms;
 
-    return now >= until && (subscriber_has_seen(&waiter->subscriber, UINT64_MAX) ||
-                            now - until >= waiter->loop->server->options.request_timeout_ms);
+    return now >= until &&
+           (!waiter->watches || subscriber_has_seen(&waiter->subscriber, UINT64_MAX) ||
+            now - until >= waiter->loop->server->options.request_timeout_ms);
 }
 
 /* Whether this node still lacks the waiter's revision. Then the node lags behind the one that the client
@@ -230,6 +231,13 @@ bool waiter_begin(struct waiter *waiter, const struct waiter_type *type,
     waiting_client_begin(waiter->loop, &waiter->client, &client_type,
                          wait_ms == UINT64_MAX ? UINT64_MAX : clock_now_ms() + wait_ms);
     return true;
+}
+
+void waiter_begin_without_keys(struct waiter *waiter, const struct waiter_type *type,
+                               uint64_t until_ms)
+{
+    waiter->type = type;
+    waiting_client_begin(waiter->loop, &waiter->client, &client_type, until_ms);
 }
 
 void waiter_begin_stream(struct waiter *waiter, const struct waiter_type *type)

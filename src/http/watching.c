@@ -123,7 +123,7 @@ static void leader_check(struct watching *watching, uint64_t now)
 {
     struct replica_status status;
 
-    if (hub_watchers(watching->hub) == 0) {
+    if (hub_watchers(watching->hub) == 0 && watching->topics.n_waiters == 0) {
         watching->leader_ms = now;
     }
     if (now < watching->next_check_ms || watching->leader_ms == now) {
@@ -160,6 +160,7 @@ void watching_turn(struct loop *loop)
         begin_ask(watching);
     }
     hub_run(watching->hub);
+    topics_turn(loop);
     formers_send(watching);
     catch_ups_look(watching);
     if (watching->stopping) {
@@ -176,7 +177,7 @@ void watching_turn(struct loop *loop)
 
 bool watching_is_due(const struct loop *loop)
 {
-    return hub_is_due(loop->watching->hub);
+    return hub_is_due(loop->watching->hub) || topics_are_due(loop);
 }
 
 void watching_stop(struct loop *loop)
@@ -210,7 +211,7 @@ int watching_open(struct loop *loop)
     watching->leader_ms = clock_now_ms();
     watching->hub = hub_new(&options);
     watching->replies = inbox_new();
-    if (watching->hub == NULL || watching->replies == NULL) {
+    if (watching->hub == NULL || watching->replies == NULL || topics_open(loop) != 0) {
         return -1;
     }
     watching->replies_socket =
@@ -227,6 +228,7 @@ void watching_close(struct loop *loop)
     if (watching == NULL) {
         return;
     }
+    topics_close(loop);
     if (watching->subscribed) {
         feed_end(watching);
     }

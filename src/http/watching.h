@@ -52,6 +52,9 @@ bool waiter_begin(struct waiter *waiter, const struct waiter_type *type,
                   const struct range_keys *keys, uint64_t after, uint64_t wait_ms);
 /* In place of waiter_begin(), for a stream whose watches get changes and count themselves. */
 void waiter_begin_stream(struct waiter *waiter, const struct waiter_type *type);
+/* In place of waiter_begin(), for a request that others wake. */
+void waiter_begin_without_keys(struct waiter *waiter, const struct waiter_type *type,
+                               uint64_t until_ms);
 /* It takes the next page. */
 void waiter_ready(struct waiter *waiter);
 /* The revision up to which it has seen everything. */

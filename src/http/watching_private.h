@@ -3,6 +3,7 @@
 #ifndef TIERKV_HTTP_WATCHING_PRIVATE_H
 #define TIERKV_HTTP_WATCHING_PRIVATE_H
 
+#include "http/topics.h"
 #include "http/watching.h"
 
 #define WATCHING_SLOTS 64
@@ -17,6 +18,7 @@ struct question {
 struct watching {
     struct loop *loop;
     struct hub *hub;
+    struct topics topics;
     struct inbox *replies; /* Of the replica */
     h2o_socket_t *replies_socket, *feed_socket;
     bool woken;            /* Either of them is readable */

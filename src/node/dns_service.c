@@ -1,79 +1,95 @@
-/* See dns_service.h. The members of the cluster are nodes, and instances of the service "consul", as
- * Consul's servers are. The DNS server's thread. */
+/* See dns_service.h. Answers come from this node's own catalog, as a `stale` read does: names are still
+ * found while the cluster has no leader. The DNS server's thread. */
 #include "node/dns_service.h"
 
-#include "base/address.h"
 #include "base/log.h"
 #include "dns/server.h"
+#include "naming/registry.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
-/* The member's host must outlive the instance. */
-static struct dns_instance instance_of(const struct replica_member *member,
-                                       struct address *ret_address)
+static struct dns_instance instance_of(const struct naming_item *node)
 {
-    if (!address_parse(member->raft_address, ret_address)) {
-        *ret_address = (struct address){.port = 0};
-    }
-    return (struct dns_instance){.node = member->name,
-                                 .node_address = ret_address->host,
-                                 .address = "",
-                                 .port = ret_address->port,
-                                 .weight = 1};
+    return (struct dns_instance){.node = node->node,
+                                 .node_address = node->address,
+                                 .node_meta = node->meta.first,
+                                 .n_node_meta = node->meta.n / 2,
+                                 .address = ""};
 }
 
-static void service_find(void *context, const char *name, const char *tag, size_t n_max,
-                         struct dns_lookup *lookup)
+/* Each of the instances seen has the same chance to be in it. */
+struct sample {
+    struct dns_instance *instances;
+    int n_seen;
+};
+
+static bool sample_add(void *context, const struct naming_match *match)
 {
-    const struct dns_service *service = context;
-    struct replica_status status;
-    struct dns_instance instances[REPLICA_MEMBERS_MAX];
-    struct address addresses[REPLICA_MEMBERS_MAX];
-    size_t n = 0;
-    if (strcasecmp(name, "consul") == 0 && tag == NULL) {
+    struct sample *sample = context;
+    const struct naming_item *service = match->service;
+    const long place =
+        sample->n_seen < DNS_INSTANCES_MAX ? sample->n_seen : random() % (sample->n_seen + 1);
+    sample->n_seen++;
+    if (place < DNS_INSTANCES_MAX) {
+        struct dns_instance *instance = &sample->instances[place];
+        *instance = instance_of(match->node);
+        instance->address = service->address;
+        instance->port = (uint16_t)service->port;
+        instance->weight = (uint16_t)(match->status == NAMING_PASSING ? service->weight_passing
+                                                                      : service->weight_warning);
+    }
+    return true;
+}
+
+/* A node that has just started would deny names that were registered meanwhile. */
+static bool has_caught_up(struct dns_service *service)
+{
+    if (!service->caught_up) {
+        struct replica_status status;
         replica_status(service->replica, &status);
-        for (; n < status.n_members && n < n_max; n++) {
-            instances[n] = instance_of(&status.members[n], &addresses[n]);
-        }
+        service->caught_up = status.caught_up;
     }
-    lookup->done(lookup, 0, instances, n);
+    return service->caught_up;
 }
 
-static void node_find(void *context, const char *name, struct dns_lookup *lookup)
+static int names_find(void *context, const struct dns_question *question,
+                      struct dns_instance *ret_instances)
 {
-    const struct dns_service *service = context;
-    struct replica_status status;
-    replica_status(service->replica, &status);
-    for (size_t i = 0; i < status.n_members; i++) {
-        if (strcasecmp(status.members[i].name, name) == 0) {
-            struct address address;
-            const struct dns_instance node = instance_of(&status.members[i], &address);
-            lookup->done(lookup, 0, &node, 1);
-            return;
-        }
+    struct dns_service *service = context;
+    if (!has_caught_up(service)) {
+        return -1;
     }
-    lookup->done(lookup, 0, NULL, 0);
+    naming_catalog_free(&service->catalog);
+    naming_registry_read(replica_naming(service->replica), &service->catalog);
+    if (question->subject == DNS_SUBJECT_NODE) {
+        const struct naming_item *node =
+            naming_find(&service->catalog, NAMING_NODES, question->name, NULL);
+        if (node != NULL) {
+            ret_instances[0] = instance_of(node);
+        }
+        return node != NULL;
+    }
+    const struct naming_query query = {.subject = NAMING_OF_HEALTH,
+                                       .name = question->name,
+                                       .tags = {.first = question->tag, .n = question->tag != NULL},
+                                       .unwanted = 1u << NAMING_CRITICAL};
+    struct sample sample = {.instances = ret_instances};
+    naming_select(&service->catalog, &query, sample_add, &sample);
+    return sample.n_seen < DNS_INSTANCES_MAX ? sample.n_seen : DNS_INSTANCES_MAX;
 }
 
-static int no_descriptor(void *context)
-{
-    (void)context;
-    return -1;
-}
-
-int dns_service_open(struct dns_service *service, const char *listen, struct replica *replica,
-                     char *error_text, size_t error_text_size)
+int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,
+                     struct replica *replica, char *error_text, size_t error_text_size)
 {
     if (*listen == '\0') {
         return 0;
     }
     service->replica = replica;
-    service->names = (struct dns_names){.context = service,
-                                        .descriptor = no_descriptor,
-                                        .service = service_find,
-                                        .node = node_find};
+    service->caught_up = false;
+    service->names =
+        (struct dns_names){.datacenter = datacenter, .find = names_find, .context = service};
     if (dns_server_start(*service->listen != '\0' ? service->listen : listen, &service->names,
                          &service->server, error_text, error_text_size) != 0) {
         return -1;
@@ -88,4 +104,5 @@ void dns_service_close(struct dns_service *service)
 {
     dns_server_stop(service->server);
     service->server = NULL;
+    naming_catalog_free(&service->catalog);
 }

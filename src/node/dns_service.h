@@ -3,23 +3,27 @@
 #define TIERKV_NODE_DNS_SERVICE_H
 
 #include "dns/names.h"
+#include "naming/catalog.h"
 #include "raft/replica.h"
 
 #include <stddef.h>
 
 /* All zeros: closed. */
 struct dns_service {
-    char listen
-        [300]; /* With the port that was chosen if it was 0. It is kept when the node starts again */
+    /* With the port that was chosen if it was 0. It is kept when the node starts again */
+    char listen[300];
     struct dns_names names;
     struct replica *replica;
     struct dns_server *server;
+    /* The server's thread */
+    bool caught_up;
+    struct naming_catalog catalog; /* Of the last look-up */
 };
 
-/* `listen` is HOST:PORT, or empty: then nothing happens. The struct and the replica stay until the service is
+/* `listen` is HOST:PORT, or empty: then nothing happens. All arguments stay until the service is
  * closed. Returns 0, or -1 with one sentence. */
-int dns_service_open(struct dns_service *service, const char *listen, struct replica *replica,
-                     char *error_text, size_t error_text_size);
+int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,
+                     struct replica *replica, char *error_text, size_t error_text_size);
 void dns_service_close(struct dns_service *service);
 
 #endif

@@ -50,6 +50,7 @@ const char *replica_strerror(int error);
 
 /* ---- Operations ---- */
 
+struct naming_registry;
 struct replica;
 
 enum replica_operation_type {
@@ -432,6 +433,10 @@ void replica_watch(struct replica *replica, bool watch);
 /* Any thread. Tells the replica that its cluster's leader no longer lists this node. The node then
  * is not ready. */
 void replica_removed(struct replica *replica);
+
+/* Services and their health as this node has applied them: naming/registry.h. Valid as long as the
+ * replica. */
+struct naming_registry *replica_naming(const struct replica *replica);
 
 /* The name in use; valid as long as the replica. */
 const char *replica_name(const struct replica *replica);

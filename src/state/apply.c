@@ -12,6 +12,7 @@
 #include "state/cluster.h"
 #include "state/effects.h"
 #include "state/lease.h"
+#include "state/names.h"
 #include "state/requests.h"
 #include "state/state.h"
 #include "state/store.h"
@@ -33,6 +34,7 @@ struct state {
     uint64_t index;       /* Of the current entry */
     bool members_changed; /* It has changed the cluster */
     struct cluster cluster;
+    struct names names;
     struct requests requests;
     struct effects effects;
     struct state_observers observers;
@@ -77,6 +79,10 @@ int state_open(struct tiers *tiers, struct state **ret_state)
                     ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
                     : TIERS_NO_MEMORY;
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
+    if (error == 0) {
+        error =
+            names_open(&state->names, &state->store, &state->observers, &state->cluster.members);
+    }
     if (error != 0) {
         state_close(state);
         return error;
@@ -88,6 +94,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
 void state_close(struct state *state)
 {
     effects_free(&state->effects);
+    names_close(&state->names);
     requests_free(&state->requests);
     command_decompressor_free(state->decompressor);
     free(state);
@@ -105,6 +112,11 @@ void state_observe(struct state *state, const struct state_observers *observers)
     state->observers = *observers;
     effects_want(&state->effects, state->store.tiers, observers->outcomes, observers->changes);
     compacted_tell(state);
+}
+
+struct naming_registry *state_naming(const struct state *state)
+{
+    return state->names.registry;
 }
 
 unsigned state_level(const struct state *state)
@@ -203,8 +215,8 @@ static const void *request_of(struct command_view command)
     return op.type == COMMAND_OP_REQUEST ? op.key : NULL;
 }
 
-static int apply_txn(struct state *state, const struct command_view *command,
-                     struct state_result *ret_result)
+static int apply_once(struct state *state, const struct command_view *command,
+                      struct state_result *ret_result)
 {
     const void *request = request_of(*command);
     const struct state_result *first =
@@ -212,7 +224,8 @@ static int apply_txn(struct state *state, const struct command_view *command,
     if (first != NULL) {
         return requests_copy(first, ret_result);
     }
-    int error = txn_apply(&state->store, *command, ret_result);
+    int error = command->type == COMMAND_NAMING ? names_apply(&state->names, *command, ret_result)
+                                                : txn_apply(&state->store, *command, ret_result);
     ret_result->revision = state->store.revision;
     return error == 0 && request != NULL
                ? requests_add(&state->requests, state->index, command->time_ms, request, ret_result)
@@ -236,6 +249,9 @@ static int apply_lease(struct state *state, struct command_view *command, int *r
         if (error == 0 && (*ret_status == 0 || *ret_status == STATE_MORE) &&
             state->observers.lease != NULL) {
             state->observers.lease(state->observers.context, &lease);
+        }
+        if (error == 0 && *ret_status == 0) {
+            error = names_lease_changed(&state->names, &lease);
         }
     }
     return error;
@@ -326,8 +342,9 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_WRITE:
         error = apply_write(state, command);
         break;
+    case COMMAND_NAMING:
     case COMMAND_TXN: /* A repeated one has the revision of the first */
-        return apply_txn(state, command, ret_result);
+        return apply_once(state, command, ret_result);
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
     case COMMAND_LEASE_LEFT:
@@ -348,6 +365,7 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_CLUSTER_RESET:
         state->cluster.members_max = state_members_max(state);
         error = cluster_apply(&state->cluster, command, cluster_change, state, &ret_result->status);
+        error = error == 0 ? names_members_changed(&state->names, &state->cluster.members) : error;
         break;
     }
     ret_result->revision = state->store.revision;
@@ -442,6 +460,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 
     state->members_changed = false;
     state->index = index;
+    names_begin(&state->names, index);
     effects_begin(&state->effects, view);
     tiers_apply_begin(state->store.tiers, index);
     error = apply_commands(state, view, results, n_results);
@@ -451,7 +470,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     tiers_apply_end(state->store.tiers);
     effects_end(&state->effects, state->store.revision, ret_effects);
     ret_effects->members_changed = state->members_changed;
-    return 0;
+    return names_publish(&state->names);
 }
 
 int state_apply_empty(struct state *state, uint64_t index)

@@ -12,6 +12,7 @@
 
 #define STATE_MEMBERS_MAX 32 /* While nodes of release 0.1 may be members: 16 */
 
+struct naming_registry;
 struct state;
 
 /* Why a command has changed nothing. The same on every node. */
@@ -111,6 +112,9 @@ bool state_revision_is_lost(struct state *state, uint64_t revision, uint64_t *re
 unsigned state_level(const struct state *state);
 /* How many members the table takes on this level. */
 size_t state_members_max(const struct state *state);
+
+/* Services, for any thread. Valid as long as the state. */
+struct naming_registry *state_naming(const struct state *state);
 
 /* Leases and keys that end, for the leader. Raft loop, but not while an entry is applied. A `visit`
  * returns 0 to go on. The functions return what it returned, or a TIERS_ code. */

@@ -25,6 +25,7 @@ struct store {
 enum store_row {
     STORE_ROW_LEASE_KEY = 'K',
     STORE_ROW_LEASE = 'L',
+    STORE_ROW_NAMING = 'N',
     STORE_ROW_REQUESTS = 'R',
     STORE_ROW_EXPIRES = 'X',
 };

@@ -3,6 +3,7 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/kv.h"
+#include "api/consul/naming/endpoints.h"
 #include "api/consul/session.h"
 #include "api/consul/status.h"
 #include "api/consul/txn.h"
@@ -41,6 +42,8 @@ static const struct {
     {"/v1/status/leader", "GET", status_leader_endpoint},
     {"/v1/status/peers", "GET", status_peers_endpoint},
     {"/v1/agent/self", "GET", agent_self_endpoint},
+    {"/v1/agent/members", "GET", agent_members_endpoint},
+    {"/v1/catalog/datacenters", "GET", datacenters_endpoint},
     {"/v1/txn", "PUT", consul_txn_endpoint},
 };
 
@@ -69,5 +72,7 @@ void consul_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t
         }
         return;
     }
-    answer_text(req, loop, 404, "");
+    if (!naming_endpoint(req, loop, path, length)) {
+        answer_text(req, loop, 404, "");
+    }
 }

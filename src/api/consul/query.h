@@ -6,8 +6,6 @@
 #include "http/loop.h"
 #include "http/uri.h"
 
-#define CONSUL_DATACENTER "dc1"
-
 bool query_has(const h2o_req_t *req, const char *name);
 /* The first value, decoded, with a NUL behind it. `base` is NULL if there is no such parameter. Lives in the
  * request's pool. */

@@ -2,11 +2,8 @@
 #include "api/consul/status.h"
 
 #include "api/consul/answer.h"
-#include "api/consul/query.h"
-#include "api/consul/session_id.h"
-
-#include <stdlib.h>
-#include <string.h>
+#include "base/address.h"
+#include "naming/item.h"
 
 /* The version of Consul whose answers these are. Some clients compare it. */
 #define CONSUL_VERSION  "1.21.0"
@@ -40,31 +37,55 @@ void status_peers_endpoint(h2o_req_t *req, struct loop *loop)
     answer_value(req, loop, peers);
 }
 
-/* Divides host:port, [host]:port. */
-static json_t *member_json(const char *name, const char *address)
+static json_t *member_json(const struct loop *loop, const char *name, uint64_t raft_id,
+                           const char *raft_address)
 {
-    const char *colon = strrchr(address, ':');
-    size_t length = colon != NULL ? (size_t)(colon - address) : strlen(address);
-    bool has_brackets = length > 2 && address[0] == '[';
+    struct address address = {.port = 0};
+    char id[NAMING_UUID_BYTES];
 
-    return json_pack("{s:s, s:s%, s:i, s:{}, s:i}", "Name", name, "Addr", address + has_brackets,
-                     length - 2 * (size_t)has_brackets, "Port", colon != NULL ? atoi(colon + 1) : 0,
-                     "Tags", "Status", 1);
+    (void)address_parse(raft_address, &address);
+    naming_uuid(raft_id, id);
+    json_t *tags =
+        json_pack("{s:s, s:s, s:s, s:s, s:s}", "role", "consul", "dc",
+                  loop->server->options.datacenter, "id", id, "build", CONSUL_VERSION, "vsn", "2");
+    return json_pack("{s:s, s:s, s:i, s:o, s:i}", "Name", name, "Addr", address.host, "Port",
+                     (int)address.port, "Tags", tags, "Status", 1);
+}
+
+void agent_members_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    struct replica_status status;
+    json_t *members = json_array();
+
+    replica_status(loop->server->options.replica, &status);
+    for (size_t i = 0; i < status.n_members; i++) {
+        const struct replica_member *member = &status.members[i];
+        json_array_append_new(
+            members, member_json(loop, member->name, member->raft_id, member->raft_address));
+    }
+    answer_value(req, loop, members);
+}
+
+void datacenters_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    answer_value(req, loop, json_pack("[s]", loop->server->options.datacenter));
 }
 
 void agent_self_endpoint(h2o_req_t *req, struct loop *loop)
 {
     const struct http_server_options *options = &loop->server->options;
     struct replica_status status;
-    char id[SESSION_ID_BYTES];
+    const uint64_t raft_id = replica_raft_id(options->replica);
+    char id[NAMING_UUID_BYTES];
 
     replica_status(options->replica, &status);
-    session_id_print(replica_incarnation(options->replica), id);
+    naming_uuid(raft_id, id);
     json_t *config =
-        json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i}", "Datacenter", CONSUL_DATACENTER,
+        json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i}", "Datacenter", options->datacenter,
                   "NodeName", options->name, "NodeID", id, "Server", 1, "Version", CONSUL_VERSION,
                   "Revision", "", "SessionTTLMin", SESSION_TTL_MIN);
     answer_value(req, loop,
                  json_pack("{s:o, s:o, s:{}, s:{}}", "Config", config, "Member",
-                           member_json(options->name, status.raft_address), "Stats", "Meta"));
+                           member_json(loop, options->name, raft_id, status.raft_address), "Stats",
+                           "Meta"));
 }

@@ -17,7 +17,7 @@ static void expect(const char *name, uint16_t type, const char *expected)
     };
     char text[NS_MAXDNAME], result[3 * NS_MAXDNAME];
     snprintf(text, sizeof(text), "%s", name);
-    const struct dns_question question = dns_question_parse(text, type);
+    const struct dns_question question = dns_question_parse(text, type, "dc1");
     snprintf(result, sizeof(result), "%s%s%s%s%s", subjects[question.subject],
              question.name != NULL ? " " : "", question.name != NULL ? question.name : "",
              question.tag != NULL ? " " : "", question.tag != NULL ? question.tag : "");

@@ -16,7 +16,7 @@ struct table_row {
     struct dns_instance instance;
 };
 
-static const char *const table_meta[] = {"rack", "r1", "rfc1035-plain", "text"};
+static const char table_meta[] = "rack\0r1\0rfc1035-plain\0text";
 
 static const struct table_row table[] = {
     {"web",
@@ -88,74 +88,40 @@ static inline bool table_has(const struct table_row *row, const char *service, c
            (tag == NULL || strcasecmp(row->tag, tag) == 0);
 }
 
-static inline size_t table_big(struct dns_instance *ret_instances, size_t n_max)
+static inline int table_big(struct dns_instance *ret_instances)
 {
     static char names[TABLE_BIG][8], addresses[TABLE_BIG][16];
-    const size_t n = n_max < TABLE_BIG ? n_max : TABLE_BIG;
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < TABLE_BIG; i++) {
         snprintf(names[i], sizeof(names[i]), "big%zu", i);
         snprintf(addresses[i], sizeof(addresses[i]), "10.1.0.%zu", i);
         ret_instances[i] = (struct dns_instance){
             .node = names[i], .node_address = addresses[i], .address = "", .port = 1, .weight = 1};
     }
-    return n;
+    return TABLE_BIG;
 }
 
-static inline void table_service(void *context, const char *name, const char *tag, size_t n_max,
-                                 struct dns_lookup *lookup)
+static inline int table_find(void *context, const struct dns_question *question,
+                             struct dns_instance *ret_instances)
 {
-    struct dns_instance found[TABLE_BIG];
-    size_t n = strcmp(name, "big") == 0 ? table_big(found, n_max) : 0;
-    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]) && n < n_max; i++) {
-        if (table_has(&table[i], name, tag)) {
-            found[n++] = table[i].instance;
-        }
-    }
-    lookup->done(lookup, strcmp(name, "broken") == 0 ? -1 : 0, found, n);
-}
-
-static inline void table_node(void *context, const char *name, struct dns_lookup *lookup)
-{
+    const char *name = question->name;
+    int n = strcmp(name, "big") == 0 ? table_big(ret_instances) : 0;
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-        if (strcasecmp(table[i].instance.node, name) == 0) {
-            lookup->done(lookup, 0, &table[i].instance, 1);
-            return;
+        if (question->subject == DNS_SUBJECT_NODE
+                ? n == 0 && strcasecmp(table[i].instance.node, name) == 0
+                : table_has(&table[i], name, question->tag)) {
+            ret_instances[n++] = table[i].instance;
         }
     }
-    lookup->done(lookup, 0, NULL, 0);
+    return strcmp(name, "broken") == 0 ? -1 : n;
 }
 
-struct table_query {
-    struct dns_lookup lookup;
-    struct dns_answer answer;
-};
-
-static inline void table_found(struct dns_lookup *lookup, int status,
-                               const struct dns_instance *instances, size_t n)
-{
-    dns_answer_add(&((struct table_query *)lookup)->answer, status, instances, n);
-}
+static const struct dns_names table_names = {.datacenter = "dc1", .find = table_find};
 
 /* Answers a query from the table. Returns the length of the response, or 0. */
 static inline size_t table_answer(const uint8_t *query, size_t n, bool by_udp,
                                   uint8_t *ret_response)
 {
-    static uint64_t random;
-    struct table_query asking = {.lookup.done = table_found};
-    struct dns_answer *answer = &asking.answer;
-    random += 0x9e3779b97f4a7c15;
-    if (!dns_answer_begin(answer, query, n, by_udp, ret_response, 7, random)) {
-        return 0;
-    }
-    while (dns_answer_wants(answer)) {
-        if (answer->question.subject == DNS_SUBJECT_NODE) {
-            table_node(NULL, answer->question.name, &asking.lookup);
-        } else {
-            table_service(NULL, answer->question.name, answer->question.tag, answer->instances_max,
-                          &asking.lookup);
-        }
-    }
-    return dns_answer_end(answer);
+    return dns_answer(&table_names, query, n, by_udp, ret_response);
 }
 
 #endif

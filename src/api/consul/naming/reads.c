@@ -1,0 +1,211 @@
+/* See reads.h. A request with an index is answered at once if its topic was touched after that revision.
+ * Otherwise the client has the present answer, and waits until the answer's fingerprint changes. */
+#include "api/consul/naming/reads.h"
+
+#include "api/consul/answer.h"
+#include "api/consul/naming/form.h"
+#include "api/consul/poll.h"
+#include "http/parameters.h"
+#include "http/topics.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CONDITIONS_MAX 64 /* Of one kind */
+
+/* In the request's pool. */
+struct reading {
+    struct poll poll; /* First */
+    struct form form;
+    struct naming_registry *registry;
+    struct naming_query query;
+    enum render_shape shape;
+    uint64_t fingerprint; /* Of what the client has */
+};
+
+/* ---- Answers ---- */
+
+static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
+                        const struct naming_catalog *catalog, uint64_t index)
+{
+    struct form *form = &reading->form;
+    struct text json =
+        render_answer(catalog, &reading->query, reading->shape, loop->server->options.datacenter);
+    answer_add_index(req, loop, index);
+    if (json.n > RENDER_BYTES_MAX) {
+        form_fail(form, 500, "The answer is too large: ask for one service or one node");
+    } else if (json.n == 0 && !json.failed) {
+        form_fail(form, 404, "unknown service ID: %s", reading->query.id);
+    } else if (reading->shape == RENDER_SERVICE) {
+        const char *hash =
+            form_print(form, "%" PRIx64, naming_fingerprint(catalog, &reading->query));
+        h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("x-consul-contenthash"), 0,
+                              "X-Consul-ContentHash", hash, strlen(hash));
+    }
+    if (form->status != 0) {
+        free(json.bytes);
+        answer_text(req, loop, form->status, form->error);
+    } else if (!answer_has_room(loop, json.n)) {
+        free(json.bytes);
+        answer_busy(req, loop);
+    } else {
+        answer_json(req, loop, &json);
+    }
+}
+
+/* ---- Waiting ---- */
+
+static bool is_news(void *context)
+{
+    const struct reading *reading = context;
+    struct naming_catalog catalog;
+    naming_registry_read(reading->registry, &catalog);
+    const bool differs = naming_fingerprint(&catalog, &reading->query) != reading->fingerprint;
+    naming_catalog_free(&catalog);
+    return differs;
+}
+
+/* This node was new enough when the request came, so it need not ask the leader again. */
+static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
+{
+    struct reading *reading = context;
+    if (end == TOPIC_NO_LEADER) {
+        answer_text(req, loop, 500, "No cluster leader");
+        return;
+    }
+    struct naming_catalog catalog;
+    const uint64_t revision = naming_registry_read(reading->registry, &catalog);
+    const uint64_t index = reading->poll.options.index;
+    answer_send(reading, req, loop, &catalog,
+                end == TOPIC_UNCHANGED && index != 0 ? index : revision);
+    naming_catalog_free(&catalog);
+}
+
+static uint32_t topic_of(const struct reading *reading)
+{
+    return naming_topic(reading->query.subject, reading->query.name);
+}
+
+/* Whether the client has what the catalog of this revision answers, and wants to wait. */
+static bool is_known(const struct reading *reading, h2o_req_t *req,
+                     const struct naming_catalog *catalog, uint64_t revision)
+{
+    const h2o_iovec_t hash = query_value(req, "hash");
+    if (reading->shape == RENDER_SERVICE && hash.len > 0) {
+        return strtoull(hash.base, NULL, 16) == naming_fingerprint(catalog, &reading->query);
+    }
+    const uint64_t index = reading->poll.options.index;
+    return index != 0 && index <= revision &&
+           naming_registry_stamp(reading->registry, topic_of(reading)) <= index;
+}
+
+static void catalog_read(struct request *request);
+
+static void caught_up(struct request *request, const struct replica_operation *operation)
+{
+    if (operation->status != 0) {
+        answer_replica_error(request, operation->status);
+    } else {
+        catalog_read(request);
+    }
+}
+
+static void catalog_read(struct request *request)
+{
+    struct reading *reading = request->own;
+    struct loop *loop = request->loop;
+    struct query_read *options = &reading->poll.options;
+    struct naming_catalog catalog;
+    const uint64_t revision = naming_registry_read(reading->registry, &catalog);
+    if (options->index > revision && options->level == URI_LEVEL_STALE) {
+        /* This node lags, or the index is from another cluster: the leader can tell. */
+        options->level = URI_LEVEL_CONSISTENT;
+        request_submit_consistent(request, caught_up);
+    } else if (is_known(reading, request->req, &catalog, revision)) {
+        reading->fingerprint = naming_fingerprint(&catalog, &reading->query);
+        const struct topic_wait wait = {.topic = topic_of(reading),
+                                        .after = revision,
+                                        .until_ms = reading->poll.until_ms,
+                                        .is_news = is_news,
+                                        .ended = wait_ended,
+                                        .context = reading};
+        topic_wait(request_take(request), loop, &wait);
+    } else {
+        answer_send(reading, request_take(request), loop, &catalog, revision);
+    }
+    naming_catalog_free(&catalog);
+}
+
+/* ---- Conditions ---- */
+
+/* All values of a parameter but empty ones. Pairs are written NAME:VALUE. */
+static struct naming_texts values_read(struct form *form, h2o_req_t *req, const char *name,
+                                       bool are_pairs)
+{
+    const char *texts[2 * CONDITIONS_MAX];
+    size_t n = 0;
+    const size_t from = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
+    char *rest = h2o_strdup(form->pool, req->path.base + from, req->path.len - from).base;
+    for (char *plus = strchr(rest, '+'); plus != NULL; plus = strchr(plus, '+')) {
+        *plus = ' ';
+    }
+    while (rest != NULL) {
+        char *value = strsep(&rest, "&");
+        if (strcmp(strsep(&value, "="), name) != 0 || value == NULL || *value == '\0') {
+            continue;
+        }
+        const long length = uri_decode(value, strlen(value), value);
+        if (length < 0) {
+            form_fail(form, 400, "Invalid escape in %s", name);
+            break;
+        }
+        if (n == (are_pairs ? 2 : 1) * (size_t)CONDITIONS_MAX) {
+            form_fail(form, 400, "%s may be given at most %d times", name, CONDITIONS_MAX);
+            break;
+        }
+        value[length] = '\0';
+        if (are_pairs) {
+            texts[n++] = strsep(&value, ":");
+        }
+        texts[n++] = value != NULL ? value : "";
+    }
+    return form_join(form, texts, n);
+}
+
+static void conditions_read(struct form *form, h2o_req_t *req, struct naming_query *query)
+{
+    if (query_value(req, "filter").len > 0) {
+        form_fail(form, 400, "filter is not supported");
+    }
+    query->node_meta = values_read(form, req, "node-meta", true);
+    if (query->subject == NAMING_OF_INSTANCES || query->subject == NAMING_OF_HEALTH) {
+        query->tags = values_read(form, req, "tag", false);
+    }
+    const char *passing = query_value(req, "passing").base;
+    bool only_passing = false;
+    if (query->subject == NAMING_OF_HEALTH && passing != NULL &&
+        !parameter_flag_read(passing, &only_passing)) {
+        form_fail(form, 400, "Invalid value for ?passing");
+    }
+    if (only_passing) {
+        query->unwanted = ~(1u << NAMING_PASSING);
+    }
+}
+
+void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
+                 enum render_shape shape)
+{
+    struct reading *reading = h2o_mem_alloc_pool(&req->pool, sizeof(*reading));
+    *reading = (struct reading){.poll = {.read = catalog_read, .reads_first = true},
+                                .form.pool = &req->pool,
+                                .registry = loop->server->options.naming,
+                                .query = query,
+                                .shape = shape};
+    conditions_read(&reading->form, req, &reading->query);
+    if (reading->form.status != 0) {
+        answer_text(req, loop, reading->form.status, reading->form.error);
+    } else {
+        poll_begin(req, loop, &reading->poll);
+    }
+}

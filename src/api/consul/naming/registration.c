@@ -1,0 +1,343 @@
+/* See registration.h. */
+#include "api/consul/naming/registration.h"
+
+#include "api/consul/naming/render.h"
+
+#include <string.h>
+#include <strings.h>
+#include <xxhash.h>
+
+#define SERVICE_BYTES_MAX                                                                          \
+    255 /* Of a name and an id. The ids of its checks are made of the latter */
+#define ADDRESS_BYTES_MAX 255
+#define META_PAIRS_MAX    64
+#define META_NAME_MAX     128
+#define META_VALUE_MAX    512
+#define META_LETTERS      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+
+/* ---- Parts ---- */
+
+static void meta_check(struct form *form, struct naming_texts meta)
+{
+    if (meta.n > 2 * META_PAIRS_MAX) {
+        form_fail(form, 400, "Invalid Service Meta: more than %d key/value pairs", META_PAIRS_MAX);
+    }
+    const char *name = meta.first;
+    for (size_t i = 0; i < meta.n; i += 2) {
+        const char *value = naming_text_next(name);
+        const char *fault =
+            *name == '\0'                              ? "Key cannot be blank"
+            : name[strspn(name, META_LETTERS)] != '\0' ? "Key contains invalid characters"
+            : strlen(name) > META_NAME_MAX             ? "Key is too long (limit: 128 characters)"
+            : strlen(value) > META_VALUE_MAX           ? "Value is too long (limit: 512 characters)"
+                                                       : NULL;
+        if (fault != NULL) {
+            form_fail(form, 400,
+                      "Invalid Service Meta: Couldn't load metadata pair ('%.128s', '%.128s'): %s",
+                      name, value, fault);
+        }
+        name = naming_text_next(value);
+    }
+}
+
+static const char *address_read(struct form *form, json_t *object)
+{
+    const char *address = form_text(form, object, "Address", "");
+    if (strlen(address) > ADDRESS_BYTES_MAX) {
+        form_fail(form, 400, "An address has at most %d bytes", ADDRESS_BYTES_MAX);
+    }
+    return address;
+}
+
+/* They are kept as JSON. A wrong type in them would make the answers unreadable for all clients. */
+static const char *service_addresses_read(struct form *form, json_t *object)
+{
+    json_t *all = form_member(form, object, "TaggedAddresses", JSON_OBJECT);
+    for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
+        json_t *one = json_object_iter_value(at);
+        if (!json_is_object(one)) {
+            form_fail(form, 400, "Request decode failed: expected objects in TaggedAddresses");
+        }
+        json_t *spelt = json_pack("{s:s, s:i}", "Address", address_read(form, one), "Port",
+                                  (int)form_u16(form, one, "Port"));
+        if (json_object_iter_set_new(all, at, spelt) != 0) {
+            form_fail(form, 500, "out of memory");
+        }
+    }
+    return form_json(form, object, "TaggedAddresses");
+}
+
+static struct naming_item service_read(struct form *form, json_t *object, const char *node,
+                                       const char *name)
+{
+    json_t *weights = form_member(form, object, "Weights", JSON_OBJECT);
+    const struct naming_item service = {
+        .kind = NAMING_SERVICE,
+        .node = node,
+        .id = form_text(form, object, "ID", name),
+        .name = name,
+        .address = address_read(form, object),
+        .details = service_addresses_read(form, object),
+        .tags = form_list(form, object, "Tags"),
+        .meta = form_pairs(form, object, "Meta"),
+        .flags = form_flag(form, object, "EnableTagOverride") ? NAMING_TAG_OVERRIDE : 0,
+        .port = form_u16(form, object, "Port"),
+        .weight_passing = form_is_set(weights) ? form_u16(form, weights, "Passing") : 1,
+        .weight_warning = form_is_set(weights) ? form_u16(form, weights, "Warning") : 1};
+    meta_check(form, service.meta);
+    json_t *connect = form_member(form, object, "Connect", JSON_OBJECT);
+    if (form_has(object, "Kind") || form_is_set(connect) ||
+        form_member(form, connect, "SidecarService", JSON_OBJECT) != NULL) {
+        form_fail(form, 400, "Connect is not supported: leave out Kind and Connect");
+    } else if (strlen(name) > SERVICE_BYTES_MAX || strlen(service.id) > SERVICE_BYTES_MAX) {
+        form_fail(form, 400, "A service's name and ID have at most %d bytes", SERVICE_BYTES_MAX);
+    } else if (service.weight_passing == 0) {
+        form_fail(form, 400, "Invalid Weights: Passing must be greater than 0");
+    } else if (strcmp(service.address, "0.0.0.0") == 0 || strcmp(service.address, "::") == 0 ||
+               strcmp(service.address, "[::]") == 0) {
+        form_fail(form, 400, "Invalid service address");
+    }
+    return service;
+}
+
+static struct naming_item check_read(struct form *form, json_t *object, const char *node)
+{
+    const char *name = form_text(form, object, "Name", "");
+    struct naming_item check = {.kind = NAMING_CHECK,
+                                .node = node,
+                                .id = form_text(form, object, "CheckID", name),
+                                .name = name,
+                                .service = form_text(form, object, "ServiceID", ""),
+                                .notes = form_text(form, object, "Notes", "")};
+    if (!render_status_read(form_text(form, object, "Status", "critical"), &check.status)) {
+        form_fail(form, 400, "Bad check status");
+    }
+    return check;
+}
+
+/* Check and Checks together, without empty ones. */
+static size_t checks_find(struct form *form, json_t *body,
+                          json_t *ret_checks[static NAMING_CHECKS_MAX])
+{
+    const json_t *list = form_member(form, body, "Checks", JSON_ARRAY);
+    size_t n = 0;
+    for (size_t i = 0; i <= json_array_size(list); i++) {
+        json_t *check = i == 0 ? form_member(form, body, "Check", JSON_OBJECT)
+                               : form_element(form, list, i - 1, "Checks", JSON_OBJECT);
+        if (form_is_set(check) && n == NAMING_CHECKS_MAX) {
+            form_fail(form, 400, "A request has at most %d checks", NAMING_CHECKS_MAX);
+        } else if (form_is_set(check)) {
+            ret_checks[n++] = check;
+        }
+    }
+    return form->status == 0 ? n : 0;
+}
+
+/* ---- By an agent ---- */
+
+/* Traefik tells equal service ids apart by the UUIDs of their nodes. */
+static void agent_add(struct form *form, const char *agent)
+{
+    char id[NAMING_UUID_BYTES];
+    naming_uuid(XXH3_64bits(agent, strlen(agent)), id);
+    const struct naming_item node = {
+        .kind = NAMING_NODE, .node = agent, .id = id, .address = agent, .flags = NAMING_OF_AGENT};
+    form_step(form, NAMING_ADD, &node);
+}
+
+static struct naming_item ttl_check_read(struct form *form, json_t *object, const char *agent)
+{
+    static const char *const active[] = {"HTTP",      "TCP",          "UDP",        "GRPC",
+                                         "H2PING",    "Args",         "ScriptArgs", "Script",
+                                         "AliasNode", "AliasService", "OSService"};
+    for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++) {
+        if (form_has(object, active[i])) {
+            form_fail(form, 400,
+                      "Invalid check: %s checks are not supported, because this server runs no "
+                      "checks itself. Use a TTL check",
+                      active[i]);
+        }
+    }
+    struct naming_item check = check_read(form, object, agent);
+    check.type = "ttl";
+    check.ttl_ms = form_duration_ms(form, object, "TTL");
+    check.deregister_ms = form_duration_ms(form, object, "DeregisterCriticalServiceAfter");
+    if (check.ttl_ms == 0) {
+        form_fail(form, 400, "Invalid check: TTL must be > 0 for TTL checks");
+    }
+    return check;
+}
+
+void registration_of_service(struct form *form, json_t *body, const char *agent,
+                             bool replaces_checks)
+{
+    const char *name = form_text(form, body, "Name", "");
+    if (*name == '\0') {
+        form_fail(form, 400, "Missing service name");
+    }
+    const struct naming_item service = service_read(form, body, agent, name);
+    agent_add(form, agent);
+    form_step(form, NAMING_SET, &service);
+
+    json_t *objects[NAMING_CHECKS_MAX];
+    const char *ids[NAMING_CHECKS_MAX];
+    const size_t n = checks_find(form, body, objects);
+    for (size_t i = 0; i < n; i++) {
+        ids[i] = form_text(form, objects[i], "CheckID",
+                           n == 1 ? form_print(form, "service:%s", service.id)
+                                  : form_print(form, "service:%s:%zu", service.id, i + 1));
+    }
+    if (replaces_checks) {
+        const struct naming_item kept = {.kind = NAMING_SERVICE,
+                                         .node = agent,
+                                         .id = service.id,
+                                         .tags = form_join(form, ids, n)};
+        form_step(form, NAMING_TRIM, &kept);
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct naming_item check = ttl_check_read(form, objects[i], agent);
+        check.id = ids[i];
+        check.name =
+            *check.name != '\0' ? check.name : form_print(form, "Service '%s' check", name);
+        check.service = service.id;
+        form_step(form, NAMING_DEFINE, &check);
+    }
+}
+
+void registration_of_check(struct form *form, json_t *body, const char *agent)
+{
+    if (*form_text(form, body, "Name", "") == '\0') {
+        form_fail(form, 400, "Missing check name");
+    }
+    struct naming_item check = ttl_check_read(form, body, agent);
+    check.id = form_text(form, body, "ID", check.id);
+    agent_add(form, agent);
+    form_step(form, NAMING_DEFINE, &check);
+}
+
+void registration_of_maintenance(struct form *form, const char *agent, const char *service,
+                                 const char *reason)
+{
+    const bool of_node = *service == '\0';
+    struct naming_item check = {
+        .kind = NAMING_CHECK,
+        .node = agent,
+        .id = of_node ? "_node_maintenance" : form_print(form, "_service_maintenance:%s", service),
+        .name = of_node ? "Node Maintenance Mode" : "Service Maintenance Mode",
+        .service = service,
+        .type = "maintenance",
+        .status = NAMING_CRITICAL};
+    if (!of_node) {
+        form_step(form, NAMING_EXPECT,
+                  &(struct naming_item){.kind = NAMING_SERVICE, .node = agent, .id = service});
+    }
+    if (reason != NULL) {
+        check.notes = *reason != '\0' ? form_output(form, reason) : "Maintenance mode is enabled";
+        agent_add(form, agent);
+    }
+    form_step(form, reason != NULL ? NAMING_ADD : NAMING_REMOVE, &check);
+}
+
+/* ---- In the catalog ---- */
+
+static const char *node_name_read(struct form *form, json_t *body)
+{
+    const char *name = form_text(form, body, "Node", "");
+    if (*name == '\0') {
+        form_fail(form, 500, "Must provide node");
+    }
+    return name;
+}
+
+/* Nobody runs such a check, as in Consul: it has the status that its last registration gave it. */
+static void catalog_check_add(struct form *form, json_t *object, const char *node)
+{
+    struct naming_item check = check_read(form, object, node);
+    const char *own_node = form_text(form, object, "Node", node);
+    if (strcasecmp(own_node, node) != 0) {
+        form_fail(form, 500, "check node \"%s\" does not match node \"%s\"", own_node, node);
+    } else if (*check.id == '\0') {
+        form_fail(form, 500, "Must provide a check's CheckID or Name");
+    }
+    check.type = form_text(form, object, "Type", "");
+    check.output = form_output(form, form_text(form, object, "Output", ""));
+    form_step(form, NAMING_SET, &check);
+}
+
+void registration_in_catalog(struct form *form, json_t *body)
+{
+    const struct naming_item node = {.kind = NAMING_NODE,
+                                     .node = node_name_read(form, body),
+                                     .id = form_text(form, body, "ID", ""),
+                                     .address = address_read(form, body),
+                                     .details = form_json(form, body, "TaggedAddresses"),
+                                     .meta = form_pairs(form, body, "NodeMeta")};
+    (void)form_pairs(form, body, "TaggedAddresses"); /* They must be texts */
+    const bool keeps_node = form_flag(form, body, "SkipNodeUpdate");
+    if (*node.address == '\0' && !keeps_node) {
+        form_fail(form, 500, "Must provide address if SkipNodeUpdate is not set");
+    }
+    form_step(form, keeps_node ? NAMING_ADD : NAMING_SET, &node);
+
+    json_t *object = form_member(form, body, "Service", JSON_OBJECT);
+    if (form_is_set(object)) {
+        const char *name = form_text(form, object, "Service", "");
+        if (*name == '\0') {
+            form_fail(form, 500, "Must provide service name with ID");
+        }
+        const struct naming_item service = service_read(form, object, node.node, name);
+        form_step(form, NAMING_SET, &service);
+    }
+    json_t *checks[NAMING_CHECKS_MAX];
+    for (size_t i = 0, n = checks_find(form, body, checks); i < n; i++) {
+        catalog_check_add(form, checks[i], node.node);
+    }
+}
+
+void registration_out_of_catalog(struct form *form, json_t *body)
+{
+    const char *service = form_text(form, body, "ServiceID", "");
+    const char *check = form_text(form, body, "CheckID", "");
+    const struct naming_item item = {.kind = *service != '\0' ? NAMING_SERVICE
+                                             : *check != '\0' ? NAMING_CHECK
+                                                              : NAMING_NODE,
+                                     .node = node_name_read(form, body),
+                                     .id = *service != '\0' ? service : check};
+    form_step(form, NAMING_REMOVE, &item);
+}
+
+/* ---- Sessions ---- */
+
+void registration_of_session(struct form *form, json_t *body, const char *agent, const char *member,
+                             uint64_t lease)
+{
+    static const char *const lists[] = {"Checks", "NodeChecks", "ServiceChecks"};
+    struct naming_item bond = {.kind = NAMING_BOND,
+                               .node = form_text(form, body, "Node", member),
+                               .address = agent,
+                               .lease = lease};
+    const bool is_here = strcasecmp(bond.node, member) == 0;
+    if (!is_here) {
+        form_step(form, NAMING_SET, &bond);
+    }
+    bool has_list = false;
+    for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++) {
+        const json_t *list = form_member(form, body, lists[k], JSON_ARRAY);
+        has_list = has_list || list != NULL;
+        for (size_t i = 0; i < json_array_size(list); i++) {
+            json_t *check = json_array_get(list, i);
+            bond.id = json_is_object(check)
+                          ? form_text(form, check, "ID", NULL)
+                          : json_string_value(form_element(form, list, i, lists[k], JSON_STRING));
+            if (bond.id == NULL || *bond.id == '\0') {
+                form_fail(form, 500, "Missing check '' registration");
+            } else if (!is_here || strcmp(bond.id, NAMING_MEMBER_CHECK) != 0) {
+                form_step(form, NAMING_SET, &bond);
+            }
+        }
+    }
+    if (!is_here && !has_list) {
+        bond.id = NAMING_MEMBER_CHECK;
+        form_step(form, NAMING_SET, &bond);
+    }
+}

@@ -1,0 +1,285 @@
+/* See render.h. Many clients ask for the same long list after each change, so it is written directly,
+ * without a tree of values. */
+#include "api/consul/naming/render.h"
+
+#include "http/json_text.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char *const statuses[] = {"passing", "warning", "critical"};
+
+bool render_status_read(const char *name, uint64_t *ret_status)
+{
+    for (size_t i = 0; i <= NAMING_CRITICAL; i++) {
+        if (strcmp(name, statuses[i]) == 0) {
+            *ret_status = i;
+            return true;
+        }
+    }
+    return false;
+}
+
+struct page {
+    struct text json;
+    const struct naming_catalog *catalog;
+    const struct naming_query *query;
+    const char *datacenter;
+    bool by_id;    /* Elements are members of an object */
+    json_t *names; /* For RENDER_NAMES: the set of tags of each */
+};
+
+/* ---- Values. `before` is JSON that precedes the value ---- */
+
+static void put(struct page *page, const char *json)
+{
+    text_add_string(&page->json, json);
+}
+
+static void put_text(struct page *page, const char *before, const char *text)
+{
+    const size_t n = strlen(text);
+    put(page, before);
+    char *at = text_room(&page->json, JSON_ESCAPE_BYTES * n + 2 + JSON_SLACK_BYTES);
+    if (at != NULL) {
+        *at++ = '"';
+        at = json_text_write(at, text, n);
+        *at++ = '"';
+        page->json.n = (size_t)(at - page->json.bytes);
+    }
+}
+
+static void put_number(struct page *page, const char *before, uint64_t number)
+{
+    char digits[JSON_NUMBER_BYTES];
+    put(page, before);
+    text_add(&page->json, digits, (size_t)(json_number_write(digits, number) - digits));
+}
+
+static void put_texts(struct page *page, const char *before, struct naming_texts texts, bool pairs)
+{
+    const char *text = texts.first;
+    put(page, before);
+    put(page, pairs ? "{" : "[");
+    for (size_t i = 0; i < texts.n; i++, text = naming_text_next(text)) {
+        put_text(page, i == 0 ? "" : pairs && i % 2 == 1 ? ":" : ",", text);
+    }
+    put(page, pairs ? "}" : "]");
+}
+
+static void put_details(struct page *page, const char *before, const struct naming_item *item)
+{
+    put(page, before);
+    put(page, *item->details != '\0' ? item->details : "{}");
+}
+
+static bool has_room(const struct page *page)
+{
+    return !page->json.failed && page->json.n <= RENDER_BYTES_MAX;
+}
+
+/* `name` is that of a member; NULL in a list. */
+static void element_begin(struct page *page, const char *name)
+{
+    if (page->json.n > 0 && strchr("[{", page->json.bytes[page->json.n - 1]) == NULL) {
+        put(page, ",");
+    }
+    if (name != NULL) {
+        put_text(page, "", name);
+        put(page, ":");
+    }
+}
+
+/* ---- Items ---- */
+
+static bool item_end(struct page *page, const struct naming_item *item)
+{
+    put_number(page, ",\"CreateIndex\":", item->created);
+    put_number(page, ",\"ModifyIndex\":", item->modified);
+    put(page, "}");
+    return has_room(page);
+}
+
+static void node_begin(struct page *page, const struct naming_item *node)
+{
+    put_text(page, "{\"ID\":", node->id);
+    put_text(page, ",\"Node\":", node->node);
+    put_text(page, ",\"Address\":", node->address);
+    put_text(page, ",\"Datacenter\":", page->datacenter);
+    put_details(page, ",\"TaggedAddresses\":", node);
+}
+
+static bool node_write(struct page *page, const char *before, const struct naming_item *node)
+{
+    put(page, before);
+    node_begin(page, node);
+    put_texts(page, ",\"Meta\":", node->meta, true);
+    return item_end(page, node);
+}
+
+/* Beside the members of a node, those of a service have a prefix. */
+#define MEMBER(name) (is_flat ? ",\"Service" name "\":" : ",\"" name "\":")
+
+static void service_begin(struct page *page, const struct naming_item *service, bool is_flat)
+{
+    put_text(page, is_flat ? ",\"ServiceKind\":\"\",\"ServiceID\":" : "{\"ID\":", service->id);
+    put_text(page, is_flat ? ",\"ServiceName\":" : ",\"Service\":", service->name);
+    put_texts(page, MEMBER("Tags"), service->tags, false);
+    put_text(page, MEMBER("Address"), service->address);
+    put_details(page, MEMBER("TaggedAddresses"), service);
+    put_texts(page, MEMBER("Meta"), service->meta, true);
+    put_number(page, MEMBER("Port"), service->port);
+    put(page, MEMBER("Weights"));
+    put_number(page, "{\"Passing\":", service->weight_passing);
+    put_number(page, ",\"Warning\":", service->weight_warning);
+    put(page, "}");
+    put(page, MEMBER("EnableTagOverride"));
+    put(page, (service->flags & NAMING_TAG_OVERRIDE) != 0 ? "true" : "false");
+}
+
+/* ---- Matches ---- */
+
+static bool node_visit(void *context, const struct naming_match *match)
+{
+    element_begin(context, NULL);
+    return node_write(context, "", match->node);
+}
+
+static bool service_visit(void *context, const struct naming_match *match)
+{
+    struct page *page = context;
+    element_begin(page, page->by_id ? match->service->id : NULL);
+    service_begin(page, match->service, false);
+    if (page->query->id != NULL) {
+        char hash[17];
+        snprintf(hash, sizeof(hash), "%" PRIx64, naming_fingerprint(page->catalog, page->query));
+        put_text(page, ",\"ContentHash\":", hash);
+    }
+    return item_end(page, match->service);
+}
+
+static bool instance_visit(void *context, const struct naming_match *match)
+{
+    struct page *page = context;
+    element_begin(page, NULL);
+    node_begin(page, match->node);
+    put_texts(page, ",\"NodeMeta\":", match->node->meta, true);
+    service_begin(page, match->service, true);
+    return item_end(page, match->service);
+}
+
+static bool check_visit(void *context, const struct naming_match *match)
+{
+    static const struct naming_item none = {.name = ""};
+    struct page *page = context;
+    const struct naming_item *check = match->check;
+    const struct naming_item *service = match->service != NULL ? match->service : &none;
+    element_begin(page, page->by_id ? check->id : NULL);
+    put_text(page, "{\"Node\":", check->node);
+    put_text(page, ",\"CheckID\":", check->id);
+    put_text(page, ",\"Name\":", check->name);
+    put_text(page, ",\"Status\":", statuses[check->status]);
+    put_text(page, ",\"Notes\":", check->notes);
+    put_text(page, ",\"Output\":", check->output);
+    put_text(page, ",\"ServiceID\":", check->service);
+    put_text(page, ",\"ServiceName\":", service->name);
+    put_texts(page, ",\"ServiceTags\":", service->tags, false);
+    put_text(page, ",\"Type\":", check->type);
+    put(page, ",\"Definition\":{}");
+    return item_end(page, check);
+}
+
+static bool health_visit(void *context, const struct naming_match *match)
+{
+    struct page *page = context;
+    element_begin(page, NULL);
+    node_write(page, "{\"Node\":", match->node);
+    put(page, ",\"Service\":");
+    service_begin(page, match->service, false);
+    item_end(page, match->service);
+    put(page, ",\"Checks\":[");
+    naming_select_checks(page->catalog, match, check_visit, page);
+    put(page, "]}");
+    return has_room(page);
+}
+
+/* ---- Names with their tags ---- */
+
+static bool name_visit(void *context, const struct naming_match *match)
+{
+    struct page *page = context;
+    const struct naming_item *service = match->service;
+    if (json_object_get(page->names, service->name) == NULL) {
+        page->json.failed |= json_object_set_new(page->names, service->name, json_object()) != 0;
+    }
+    json_t *tags = json_object_get(page->names, service->name);
+    const char *tag = service->tags.first;
+    for (size_t i = 0; i < service->tags.n; i++, tag = naming_text_next(tag)) {
+        page->json.failed |= json_object_set_new(tags, tag, json_null()) != 0;
+    }
+    return has_room(page);
+}
+
+static void names_write(struct page *page)
+{
+    json_t *names = page->names;
+    for (void *at = json_object_iter(names); at != NULL; at = json_object_iter_next(names, at)) {
+        json_t *tags = json_object_iter_value(at);
+        element_begin(page, json_object_iter_key(at));
+        put(page, "[");
+        for (void *tag = json_object_iter(tags); tag != NULL && has_room(page);
+             tag = json_object_iter_next(tags, tag)) {
+            element_begin(page, NULL);
+            put_text(page, "", json_object_iter_key(tag));
+        }
+        put(page, "]");
+    }
+    json_decref(names);
+}
+
+/* ---- Answers ---- */
+
+static const struct {
+    const char *begin;
+    naming_visit visit;
+    const char *end;
+} shapes[] = {
+    [RENDER_NODES] = {"[", node_visit, "]"},
+    [RENDER_NODE] = {"{", service_visit, "}}"},
+    [RENDER_NODE_WITH_LIST] = {"[", service_visit, "]}"},
+    [RENDER_NAMES] = {"{", name_visit, "}"},
+    [RENDER_INSTANCES] = {"[", instance_visit, "]"},
+    [RENDER_HEALTH] = {"[", health_visit, "]"},
+    [RENDER_CHECKS] = {"[", check_visit, "]"},
+    [RENDER_CHECKS_BY_ID] = {"{", check_visit, "}"},
+    [RENDER_SERVICES_BY_ID] = {"{", service_visit, "}"},
+    [RENDER_SERVICE] = {"", service_visit, ""},
+};
+
+struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
+                          enum render_shape shape, const char *datacenter)
+{
+    struct page page = {.catalog = catalog,
+                        .query = query,
+                        .datacenter = datacenter,
+                        .by_id = *shapes[shape].begin == '{',
+                        .names = shape == RENDER_NAMES ? json_object() : NULL};
+    if (shape == RENDER_NODE || shape == RENDER_NODE_WITH_LIST) {
+        const struct naming_item *node = naming_find(catalog, NAMING_NODES, query->name, NULL);
+        if (node == NULL) {
+            put(&page, "null");
+            return page.json;
+        }
+        node_write(&page, "{\"Node\":", node);
+        put(&page, ",\"Services\":");
+    }
+    put(&page, shapes[shape].begin);
+    naming_select(catalog, query, shapes[shape].visit, &page);
+    if (shape == RENDER_NAMES) {
+        names_write(&page);
+    }
+    put(&page, shapes[shape].end);
+    return page.json;
+}

@@ -1,0 +1,29 @@
+/* Writes the answers of queries as Consul's JSON. No I/O; any thread. */
+#ifndef TIERKV_API_CONSUL_NAMING_RENDER_H
+#define TIERKV_API_CONSUL_NAMING_RENDER_H
+
+#include "http/text.h"
+#include "naming/query.h"
+
+#define RENDER_BYTES_MAX (64u << 20)
+
+enum render_shape {
+    RENDER_NODES,          /* [node] */
+    RENDER_NODE,           /* {"Node":node,"Services":{id:service}}, or null */
+    RENDER_NODE_WITH_LIST, /* {"Node":node,"Services":[service]}, or null */
+    RENDER_NAMES,          /* {name:[tag]} */
+    RENDER_INSTANCES,      /* [node and service in one object] */
+    RENDER_HEALTH,         /* [{"Node":node,"Service":service,"Checks":[check]}] */
+    RENDER_CHECKS,         /* [check] */
+    RENDER_CHECKS_BY_ID,   /* {id:check} */
+    RENDER_SERVICES_BY_ID, /* {id:service} */
+    RENDER_SERVICE,        /* service with its ContentHash, or nothing */
+};
+
+/* The caller frees the bytes. A text of more than RENDER_BYTES_MAX is not complete. */
+struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
+                          enum render_shape shape, const char *datacenter);
+/* The enum naming_status with this name. False: there is none. */
+bool render_status_read(const char *name, uint64_t *ret_status);
+
+#endif

@@ -1,0 +1,235 @@
+/* See writes.h.
+ *
+ * A heartbeat that changes no status is not logged. If this node sees the same status, it asks the leader
+ * to renew the check's timer. That fails if the status has changed meanwhile (naming/draft.h). A critical
+ * check has no such timer, so the node first makes sure that it is up to date. */
+#include "api/consul/naming/writes.h"
+
+#include "api/consul/answer.h"
+#include "api/consul/naming/registration.h"
+#include "api/consul/query.h"
+#include "naming/registry.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+
+/* In the request's pool. */
+struct writing {
+    struct form form;
+    bool says_true;
+    bool is_current; /* This node has applied all that was committed when the request came */
+    /* Of a session */
+    uint64_t lease;
+    void (*bound)(struct request *request);
+    void *own; /* The request's, which comes back */
+};
+
+const char *naming_agent(h2o_req_t *req)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in four;
+        struct sockaddr_in6 six;
+        struct sockaddr_storage room;
+    } peer = {.room = {0}};
+    char *text = h2o_mem_alloc_pool(&req->pool, INET6_ADDRSTRLEN);
+    req->conn->callbacks->get_peername(req->conn, &peer.any);
+    if (peer.any.sa_family == AF_INET) {
+        return inet_ntop(AF_INET, &peer.four.sin_addr, text, INET6_ADDRSTRLEN);
+    }
+    if (peer.any.sa_family != AF_INET6) {
+        return ""; /* The client is gone. No node has this name */
+    }
+    const struct in6_addr *six = &peer.six.sin6_addr;
+    return IN6_IS_ADDR_V4MAPPED(six) ? inet_ntop(AF_INET, six->s6_addr + 12, text, INET6_ADDRSTRLEN)
+                                     : inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
+}
+
+static struct naming_item step_item(const struct form *form, size_t step)
+{
+    struct naming_item item = {.node = "", .id = "", .service = ""};
+    assert(step < form->steps.size);
+    const struct command_op *op = &form->steps.entries[step];
+    (void)naming_item_decode(op->value, op->value_len, &item);
+    return item;
+}
+
+static void refusal_explain(struct form *form, size_t step, enum naming_refusal refusal)
+{
+    const struct naming_item item = step_item(form, step);
+    switch (refusal) {
+    case NAMING_NO_NODE:
+        form_fail(form, 500, "Missing node registration");
+        break;
+    case NAMING_NO_SERVICE:
+        if (item.kind == NAMING_SERVICE) {
+            form_fail(form, 404, "Unknown service ID \"%s\" on node %s", item.id, item.node);
+        } else {
+            form_fail(form, 500, "ServiceID \"%s\" does not exist", item.service);
+        }
+        break;
+    case NAMING_NO_CHECK:
+        if (item.kind == NAMING_BOND) {
+            form_fail(form, 500, "Missing check '%s' registration", item.id);
+        } else {
+            form_fail(form, 404, "Unknown check ID \"%s\" on node %s", item.id, item.node);
+        }
+        break;
+    case NAMING_NO_TTL:
+        form_fail(form, 500, "CheckID \"%s\" does not have associated TTL", item.id);
+        break;
+    case NAMING_IS_CRITICAL:
+        form_fail(form, 500, "Check '%s' is in critical state", item.id);
+        break;
+    case NAMING_TOO_MANY_CHECKS:
+        form_fail(form, 400, "A service or a node has at most %d checks", NAMING_CHECKS_MAX);
+        break;
+    case NAMING_FULL:
+        form_fail(form, 500, "The catalog is full: it takes at most %d MiB",
+                  (int)(NAMING_BYTES_MAX >> 20));
+        break;
+    default:
+        form_fail(form, 400, "Invalid registration");
+    }
+}
+
+/* ---- Commands ---- */
+
+static struct replica_operation *forwarded(struct replica_operation *operation)
+{
+    if (operation != NULL) {
+        operation->forward = true;
+    }
+    return operation;
+}
+
+static void error_answer(struct request *request, const struct replica_operation *operation)
+{
+    const struct form *form = &((struct writing *)request->own)->form;
+    struct loop *loop = request->loop;
+    (void)operation;
+    answer_text(request_take(request), loop, form->status, form->error);
+}
+
+static void writing_finish(struct request *request)
+{
+    const struct writing *writing = request->own;
+    struct loop *loop = request->loop;
+    if (writing->form.status != 0 && writing->lease != 0) {
+        request_submit(request, forwarded(replica_lease_end_new(writing->lease)), error_answer);
+    } else if (writing->form.status != 0) {
+        error_answer(request, NULL);
+    } else if (writing->bound != NULL) {
+        request->own = writing->own;
+        writing->bound(request);
+    } else if (writing->says_true) {
+        answer_bool(request_take(request), loop, true);
+    } else {
+        answer_text(request_take(request), loop, 200, "");
+    }
+}
+
+static void steps_applied(struct request *request, const struct replica_operation *operation)
+{
+    struct writing *writing = request->own;
+    if (operation->status == REPLICA_REFUSED) {
+        refusal_explain(&writing->form, operation->refused_at,
+                        (enum naming_refusal)operation->present);
+    } else if (operation->status != 0) {
+        answer_replica_error(request, operation->status);
+        return;
+    }
+    writing_finish(request);
+}
+
+static void steps_submit(struct request *request)
+{
+    const struct form *form = &((struct writing *)request->own)->form;
+    if (form->status != 0 || form->steps.size == 0) {
+        writing_finish(request);
+        return;
+    }
+    struct replica_operation *operation =
+        replica_command_new(COMMAND_NAMING, form->steps.entries, form->steps.size);
+    request_submit(request, forwarded(operation), steps_applied);
+}
+
+/* ---- Heartbeats ---- */
+
+static void heartbeat_take(struct request *request);
+
+static void timer_renewed(struct request *request, const struct replica_operation *operation)
+{
+    if (operation->status == REPLICA_NO_LEASE) {
+        steps_submit(request);
+    } else if (operation->status != 0) {
+        answer_replica_error(request, operation->status);
+    } else {
+        writing_finish(request);
+    }
+}
+
+static void state_confirmed(struct request *request, const struct replica_operation *operation)
+{
+    if (operation->status != 0) {
+        answer_replica_error(request, operation->status);
+        return;
+    }
+    ((struct writing *)request->own)->is_current = true;
+    heartbeat_take(request);
+}
+
+static void heartbeat_take(struct request *request)
+{
+    struct writing *writing = request->own;
+    const struct naming_item report = step_item(&writing->form, 0);
+    struct naming_catalog catalog;
+    naming_registry_read(request->loop->server->options.naming, &catalog);
+    const struct naming_item *check = naming_find(&catalog, NAMING_CHECKS, report.node, report.id);
+    const bool has_ttl = check != NULL && check->ttl_ms != 0;
+    if (has_ttl && check->status != report.status) {
+        steps_submit(request);
+    } else if (has_ttl && check->status != NAMING_CRITICAL) {
+        request_submit(request, forwarded(replica_lease_new(REPLICA_LEASE_RENEW, check->lease)),
+                       timer_renewed);
+    } else if (!writing->is_current) {
+        request_submit_consistent(request, state_confirmed);
+    } else {
+        if (!has_ttl) {
+            refusal_explain(&writing->form, 0, check == NULL ? NAMING_NO_CHECK : NAMING_NO_TTL);
+        }
+        writing_finish(request);
+    }
+    naming_catalog_free(&catalog);
+}
+
+/* ---- Requests ---- */
+
+void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true)
+{
+    struct request *request = query_check(req, loop) ? request_new(req, loop) : NULL;
+    if (request == NULL) {
+        return;
+    }
+    struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
+    *writing = (struct writing){.form = *form, .says_true = says_true};
+    request->own = writing;
+    if (form->status == 0 && *(const unsigned char *)form->steps.entries[0].key == NAMING_REPORT) {
+        heartbeat_take(request);
+    } else {
+        steps_submit(request);
+    }
+}
+
+void naming_session_bind(struct request *request, uint64_t lease,
+                         void (*bound)(struct request *request))
+{
+    h2o_req_t *req = request->req;
+    struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
+    *writing = (struct writing){
+        .form.pool = &req->pool, .lease = lease, .bound = bound, .own = request->own};
+    request->own = writing;
+    registration_of_session(&writing->form, form_parse(&writing->form, req->entity),
+                            naming_agent(req), request->loop->server->options.name, lease);
+    steps_submit(request);
+}
