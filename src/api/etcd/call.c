@@ -7,6 +7,8 @@
 
 /* With a tenth of a second between them. */
 #define WAITS_MAX 30
+/* Without a history, a read of several pages needs a moment in which nobody writes. */
+#define LOSSES_MAX 8
 /* Of what a request reads. */
 #define WORK_BYTES_MAX (32u << 20)
 
@@ -14,11 +16,13 @@
  * replica sets it, for the only node of this process. */
 static _Atomic uint64_t compacted;
 
-void etcd_call_open(struct call *call, struct tiers *tiers, size_t value_bytes_max)
+void etcd_call_open(struct call *call, struct tiers *tiers, const struct replica *replica,
+                    size_t value_bytes_max)
 {
     *call = (struct call){.arena = {.bytes_max = SIZE_MAX},
                           .work = {.bytes_max = WORK_BYTES_MAX},
                           .tiers = tiers,
+                          .replica = replica,
                           .value_bytes_max = value_bytes_max};
 }
 
@@ -30,7 +34,8 @@ void etcd_call_close(struct call *call)
 
 enum step etcd_call_fail(struct call *call, enum etcd_error error)
 {
-    call->error = error;
+    /* Any other error would tell the client that nothing was changed. */
+    call->error = call->txn.committed ? ETCD_TIMEOUT : error;
     return STEP_DONE;
 }
 
@@ -38,6 +43,15 @@ enum step etcd_call_again(struct call *call, enum step (*resume)(struct call *ca
 {
     call->resume = resume;
     return call->waits++ < WAITS_MAX ? STEP_WAIT : etcd_call_fail(call, ETCD_UNAVAILABLE);
+}
+
+enum step etcd_call_lost(struct call *call, enum step (*again)(struct call *call))
+{
+    if (call->fetch.at != 0) {
+        return etcd_call_fail(call, ETCD_COMPACTED);
+    }
+    call->resume = again;
+    return ++call->losses < LOSSES_MAX ? STEP_AGAIN : etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
 }
 
 enum etcd_error etcd_call_error_of_replica(int status)
@@ -100,10 +114,14 @@ void etcd_call_compacted(void *context, uint64_t revision)
 
 /* ---- Ranges ---- */
 
+static enum step range_read(struct call *call);
+
 static enum step range_fetched(struct call *call)
 {
+    if (call->fetch.lost) {
+        return etcd_call_lost(call, range_read);
+    }
     struct etcd_op_answer *answer = arena_take_zeros(&call->work, 1, sizeof(*answer));
-
     if (answer == NULL) {
         return etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
     }
@@ -117,15 +135,15 @@ static enum step range_fetched(struct call *call)
 static enum step range_read(struct call *call)
 {
     const struct etcd_range *request = call->range_request;
-    struct span *span = arena_take(&call->work, sizeof(*span));
-    bool values =
-        !request->count_only && (!request->keys_only || request->sort_target == ETCD_SORT_VALUE);
 
-    if (span == NULL || !span_make(&call->work, request->key, request->range_end, span)) {
-        return etcd_call_fail(call, ETCD_BUSY);
-    }
-    return fetch_begin(call, span, values, select_keep(request),
-                       request->revision > 0 ? (uint64_t)request->revision : 0, range_fetched);
+    arena_clear(&call->work);
+    call->fetch = (struct fetch){.values = select_values(request),
+                                 .keep = select_keep(request),
+                                 .at = request->revision > 0 ? (uint64_t)request->revision : 0,
+                                 .then = range_fetched};
+    return span_make(&call->work, request->key, request->range_end, &call->fetch.span)
+               ? fetch_begin(call)
+               : etcd_call_fail(call, ETCD_BUSY);
 }
 
 static enum step range_confirmed(struct call *call)
@@ -150,36 +168,6 @@ void etcd_call_range(struct call *call, const struct etcd_range *request)
 {
     call->range_request = request;
     call->resume = range_begin;
-}
-
-/* ---- Transactions ---- */
-
-static bool reads_past(const struct etcd_ops *ops)
-{
-    for (size_t i = 0; i < ops->n; i++) {
-        if (ops->ops[i].type == ETCD_RANGE && ops->ops[i].range.revision > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum step txn_first(struct call *call)
-{
-    const struct etcd_txn *request = call->txn.request;
-    enum etcd_error error = txn_check(call, request);
-
-    if (error != ETCD_OK) {
-        return etcd_call_fail(call, error);
-    }
-    return reads_past(&request->success) || reads_past(&request->failure) ? txn_confirm(call)
-                                                                          : txn_begin(call);
-}
-
-void etcd_call_txn(struct call *call, const struct etcd_txn *request)
-{
-    call->txn = (struct txn){.request = request};
-    call->resume = txn_first;
 }
 
 /* ---- Compaction ---- */

@@ -5,6 +5,7 @@
 #define TIERKV_API_ETCD_CALL_H
 
 #include "api/etcd/fetch.h"
+#include "api/etcd/shift.h"
 #include "api/etcd/txn.h"
 #include "raft/replica.h"
 
@@ -24,6 +25,7 @@ struct call {
     struct arena arena; /* Of the request and the answer */
     struct arena work;  /* Of what was read. Each attempt begins anew */
     struct tiers *tiers;
+    const struct replica *replica;
     size_t value_bytes_max;
     enum step (*resume)(struct call *call);
 
@@ -34,7 +36,7 @@ struct call {
     const struct tiers_record *record; /* Borrowed */
     const struct replica_operation *reply;
 
-    unsigned waits;
+    unsigned waits, losses;
     enum etcd_error error;
     uint64_t revision;                    /* For the answer's header */
     bool succeeded;                       /* Of a transaction */
@@ -44,18 +46,24 @@ struct call {
 
     /* For the functions that work on it */
     struct fetch fetch;
+    struct shift shift;
     struct txn txn;
+    const struct etcd_txn *txn_request;
     const struct etcd_range *range_request;
     uint64_t compact_revision;
 };
 
-void etcd_call_open(struct call *call, struct tiers *tiers, size_t value_bytes_max);
+void etcd_call_open(struct call *call, struct tiers *tiers, const struct replica *replica,
+                    size_t value_bytes_max);
 void etcd_call_close(struct call *call);
 /* The last step. */
 enum step etcd_call_fail(struct call *call, enum etcd_error error);
 /* A new cluster refuses some commands until all its members are known to have them. This lets `resume` try
  * again for a while. */
 enum step etcd_call_again(struct call *call, enum step (*resume)(struct call *call));
+/* After call->fetch.lost: a revision that the client has named is compacted. A read of the present begins
+ * `again`, a few times. */
+enum step etcd_call_lost(struct call *call, enum step (*again)(struct call *call));
 enum etcd_error etcd_call_error_of_replica(int status);
 enum etcd_error etcd_call_error_of_tiers(int status);
 /* The revision that this node has applied. */

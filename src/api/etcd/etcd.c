@@ -131,13 +131,9 @@ static void lease_write(struct text *text, const struct call *call)
 {
     const struct etcd_lease_answer *lease = &call->lease;
 
-    json_write_number(text, "ID", lease->id);
-    if (lease->ttl < 0) {
-        text_add_string(text, ",\"TTL\":\"-1\"");
-    } else {
-        json_write_number(text, "TTL", (uint64_t)lease->ttl);
-    }
-    json_write_number(text, "grantedTTL", (uint64_t)lease->granted_ttl);
+    json_write_signed(text, "ID", (int64_t)lease->id);
+    json_write_signed(text, "TTL", lease->ttl);
+    json_write_signed(text, "grantedTTL", lease->granted_ttl);
     json_write_list(text, "keys", lease->keys, lease->n_keys);
 }
 
@@ -145,7 +141,7 @@ static void leases_write(struct text *text, const struct call *call)
 {
     for (size_t i = 0; i < call->lease.n_leases; i++) {
         text_add_string(text, i == 0 ? ",\"leases\":[" : ",");
-        json_write_object(text, "ID", call->lease.leases[i]);
+        json_write_object(text, "ID", (int64_t)call->lease.leases[i]);
     }
     text_add_string(text, call->lease.n_leases > 0 ? "]" : "");
 }

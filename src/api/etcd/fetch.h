@@ -9,43 +9,32 @@
 struct call;
 enum step;
 
-struct changed_key {
-    struct etcd_bytes key;
-    uint64_t revision; /* Of the change */
-    bool created;      /* It has made the key */
-};
-
 struct fetch {
     /* Question */
-    const struct span *span;
+    struct span span;
     bool values;
-    size_t keep; /* Keys beyond this number are only counted */
+    bool
+        exact; /* Otherwise a single key that is absent may have been deleted just after `revision` */
+    size_t
+        keep; /* Keys beyond this number are only counted. Unless it is SIZE_MAX, so are those beyond 16 MiB */
     uint64_t at; /* The revision; 0: the present one */
     enum step (*then)(struct call *call);
 
     /* Answer */
-    struct etcd_kvs kvs; /* By key */
-    uint64_t
-        count; /* Of all keys of the span. While others write, it may differ for those not kept */
-    uint64_t revision; /* The keys are as of this revision */
-    uint64_t present;  /* The revision of the store */
+    bool lost;           /* There is none: the history cannot tell what the keys were */
+    struct etcd_kvs kvs; /* By key, in call->work */
+    uint64_t count;      /* Of all keys of the span */
+    uint64_t revision;   /* The keys are as of this revision */
+    uint64_t present;    /* The revision for the answer's header */
 
     /* For fetch.c */
-    unsigned attempts;
-    bool counting;
-    unsigned char from[512];
-    size_t from_len;
-    struct etcd_bytes end; /* Of what is kept */
-    uint64_t rest;         /* Counted */
-    struct changed_key *changed;
-    size_t n_changed, changed_capacity, next;
+    struct span rest; /* Still to be read or counted */
+    size_t slack;     /* Rows that the next page reads beyond the need */
+    bool subtracts;   /* `count` began with a mark, and `rest` lies between the mark and the span */
+    bool inexact;     /* Changes are missing from `count` */
 };
 
-/* Fills in the question and begins. The rows are in call->work. */
-enum step fetch_begin(struct call *call, const struct span *span, bool values, size_t keep,
-                      uint64_t at, enum step (*then)(struct call *call));
-
-/* Adds a row. False: out of memory. */
-bool kvs_add(struct arena *arena, struct etcd_kvs *kvs, const struct etcd_kv *kv);
+/* Works on call->fetch, whose question is filled in and whose rest is zero. */
+enum step fetch_begin(struct call *call);
 
 #endif

@@ -256,6 +256,7 @@ static void op_read(struct json_reader *reader, const json_t *object, struct etc
     const json_t *put = json_member(object, "request_put");
     const json_t *range = json_member(object, "request_range");
     const json_t *delete_range = json_member(object, "request_delete_range");
+    const json_t *txn = json_member(object, "request_txn");
 
     if (json_is_object(put)) {
         ret_op->type = ETCD_PUT;
@@ -266,9 +267,13 @@ static void op_read(struct json_reader *reader, const json_t *object, struct etc
     } else if (json_is_object(delete_range)) {
         ret_op->type = ETCD_DELETE_RANGE;
         json_read_delete_range(reader, delete_range, &ret_op->delete_range);
-    } else if (json_member(object, "request_txn") != NULL) {
+    } else if (json_is_object(txn) && reader->depth == ETCD_DEPTH_MAX) {
         json_fault(reader, "%s", etcd_error_text(ETCD_NESTED));
-        reader->code = etcd_error_code(ETCD_NESTED);
+    } else if (json_is_object(txn)) {
+        ret_op->type = ETCD_TXN;
+        reader->depth++;
+        json_read_txn(reader, txn, &ret_op->txn);
+        reader->depth--;
     } else {
         json_fault(reader, "an operation of the transaction has no request");
     }

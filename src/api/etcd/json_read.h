@@ -11,7 +11,8 @@
 /* Begins with the arena that gets the bytes. After the first fault nothing more is read. */
 struct json_reader {
     struct arena *arena;
-    int code; /* gRPC's code of the fault; 0: there is none */
+    unsigned depth; /* Of the transaction that is being read */
+    int code;       /* gRPC's code of the fault; 0: there is none */
     char fault[160];
 };
 

@@ -33,6 +33,16 @@ void json_write_number(struct text *text, const char *name, uint64_t number)
     text_add(text, digits, (size_t)n);
 }
 
+void json_write_signed(struct text *text, const char *name, int64_t number)
+{
+    char digits[JSON_NUMBER_BYTES + 4];
+
+    if (number != 0) {
+        name_write(text, name);
+        text_add(text, digits, (size_t)snprintf(digits, sizeof(digits), "\"%" PRId64 "\"", number));
+    }
+}
+
 void json_write_flag(struct text *text, const char *name, bool flag)
 {
     if (flag) {
@@ -82,10 +92,12 @@ void json_write_object_begin(struct text *text, const char *name, uint64_t numbe
     text_add_string(text, part);
 }
 
-void json_write_object(struct text *text, const char *name, uint64_t number)
+void json_write_object(struct text *text, const char *name, int64_t number)
 {
-    json_write_object_begin(text, name, number);
-    text_add_string(text, "}");
+    char part[80];
+
+    snprintf(part, sizeof(part), "{\"%s\":\"%" PRId64 "\"}", name, number);
+    text_add_string(text, part);
 }
 
 void json_write_header(struct text *text, const struct etcd_header *header)
@@ -108,7 +120,7 @@ void json_write_kv(struct text *text, const struct etcd_kv *kv)
     json_write_number(text, "mod_revision", kv->mod_revision);
     json_write_number(text, "version", kv->version);
     json_write_bytes(text, "value", kv->value);
-    json_write_number(text, "lease", kv->lease);
+    json_write_signed(text, "lease", (int64_t)kv->lease);
     text_add_string(text, "}");
 }
 
@@ -163,6 +175,9 @@ void json_write_op(struct text *text, const struct etcd_op_answer *answer)
         json_write_number(text, "deleted", answer->count);
         kvs_write(text, "prev_kvs", &answer->kvs);
         break;
+    case ETCD_TXN:
+        json_write_txn(text, answer->succeeded, answer->answers, answer->n_answers);
+        break;
     }
 }
 
@@ -171,8 +186,8 @@ void json_write_txn(struct text *text, bool succeeded, const struct etcd_op_answ
 {
     static const char *const names[] = {[ETCD_RANGE] = "response_range",
                                         [ETCD_PUT] = "response_put",
-                                        [ETCD_DELETE_RANGE] = "response_delete_range"};
-    char part[96];
+                                        [ETCD_DELETE_RANGE] = "response_delete_range",
+                                        [ETCD_TXN] = "response_txn"};
 
     json_write_flag(text, "succeeded", succeeded);
     if (n == 0) {
@@ -180,9 +195,14 @@ void json_write_txn(struct text *text, bool succeeded, const struct etcd_op_answ
     }
     name_write(text, "responses");
     for (size_t i = 0; i < n; i++) {
-        snprintf(part, sizeof(part), "%s{\"%s\":{\"header\":{\"revision\":\"%" PRIu64 "\"}",
-                 i == 0 ? "[" : ",", names[answers[i].type], answers[i].revision);
-        text_add_string(text, part);
+        text_add_string(text, i == 0 ? "[{\"" : ",{\"");
+        text_add_string(text, names[answers[i].type]);
+        text_add_string(text, "\":{\"header\":");
+        if (answers[i].revision != 0) {
+            json_write_object(text, "revision", (int64_t)answers[i].revision);
+        } else {
+            text_add_string(text, "{}");
+        }
         json_write_op(text, &answers[i]);
         text_add_string(text, "}}");
     }

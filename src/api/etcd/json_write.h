@@ -10,6 +10,7 @@
 void json_write_header(struct text *text, const struct etcd_header *header);
 /* The following write members, each after a comma. */
 void json_write_number(struct text *text, const char *name, uint64_t number);
+void json_write_signed(struct text *text, const char *name, int64_t number);
 void json_write_flag(struct text *text, const char *name, bool flag);
 /* Leaves empty bytes out. */
 void json_write_bytes(struct text *text, const char *name, struct etcd_bytes bytes);
@@ -17,7 +18,7 @@ void json_write_bytes(struct text *text, const char *name, struct etcd_bytes byt
 void json_write_list(struct text *text, const char *name, const struct etcd_bytes *items, size_t n);
 /* The following write objects, without a comma. The first leaves the closing brace out. */
 void json_write_object_begin(struct text *text, const char *name, uint64_t number);
-void json_write_object(struct text *text, const char *name, uint64_t number);
+void json_write_object(struct text *text, const char *name, int64_t number);
 void json_write_kv(struct text *text, const struct etcd_kv *kv);
 /* Members again, each after a comma. The first writes the keys of a range from *next on, up to about so many
  * bytes, and moves *next. Call it until it returns true. */

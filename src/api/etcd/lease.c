@@ -1,5 +1,6 @@
 /* Leases: see call.h. The leader measures their time, so that it answers what is asked about them. */
 #include "api/etcd/call.h"
+#include "watch/ranges.h"
 
 #include <endian.h>
 #include <string.h>
@@ -9,10 +10,11 @@
 #define TTL_MIN 2
 #define TTL_MAX INT64_C(9000000000)
 
-/* The rows of leases in TIERS_SPACE_SYSTEM: this letter and the id, big-endian. */
-#define ROW_LETTER   'L'
-#define ROW_BYTES    9
-#define ROWS_AT_ONCE 10000
+/* Rows in TIERS_SPACE_SYSTEM begin with a letter and the lease's id, big-endian: see state/store.h. */
+#define ROW_LEASE      'L'
+#define ROW_LEASE_KEY  'K'
+#define ROWS_AT_ONCE   10000
+#define ROWS_BYTES_MAX (1u << 20)
 
 static enum step fail_or(struct call *call, enum step next)
 {
@@ -87,6 +89,57 @@ void etcd_call_lease_revoke(struct call *call, int64_t id)
     call->resume = revoke;
 }
 
+/* ---- Rows of this node's state ---- */
+
+/* Reads the rows with a prefix. `taken` gets each page, and calls rows_take(). */
+static enum step rows_ask(struct call *call, const void *prefix, size_t n,
+                          enum step (*taken)(struct call *call))
+{
+    const void *from = arena_copy(&call->work, prefix, n);
+    unsigned char *to = arena_take(&call->work, n);
+
+    if (from == NULL || to == NULL) {
+        return etcd_call_fail(call, ETCD_BUSY);
+    }
+    call->range = (struct tiers_range){.space = TIERS_SPACE_SYSTEM,
+                                       .from = from,
+                                       .from_len = n,
+                                       .to = to,
+                                       .to_len = range_prefix_end(prefix, n, to),
+                                       .keys_max = ROWS_AT_ONCE,
+                                       .bytes_max = ROWS_BYTES_MAX,
+                                       .values = true};
+    call->resume = taken;
+    return STEP_READ;
+}
+
+static enum step rows_take(struct call *call,
+                           bool (*take)(struct call *call, const struct tiers_row *row))
+{
+    struct tiers_range *range = &call->range;
+    struct etcd_bytes next;
+
+    if (call->status != 0) {
+        return etcd_call_fail(call, etcd_call_error_of_tiers(call->status));
+    }
+    for (size_t i = 0; i < range->n; i++) {
+        if (!take(call, &range->rows[i])) {
+            return etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
+        }
+    }
+    call->revision = range->position.revision;
+    if (!range->more) {
+        return STEP_DONE;
+    }
+    const struct tiers_row *last = &range->rows[range->n - 1];
+    if (!span_behind(&call->work, (struct etcd_bytes){last->key, last->key_len}, &next)) {
+        return etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
+    }
+    range->from = next.at;
+    range->from_len = next.n;
+    return STEP_READ;
+}
+
 /* ---- Questions ---- */
 
 static enum step over_confirmed(struct call *call)
@@ -126,20 +179,36 @@ void etcd_call_lease_keep_alive(struct call *call, int64_t id)
     call->resume = renew;
 }
 
-static bool keys_take(struct call *call, const struct replica_lease *lease)
+/* The row's value is the key. */
+static bool key_take(struct call *call, const struct tiers_row *row)
 {
-    struct etcd_bytes *keys = arena_take(&call->work, lease->n_keys * sizeof(*keys));
+    struct etcd_lease_answer *lease = &call->lease;
+    const struct etcd_bytes key = {arena_copy(&call->work, row->value, row->value_len),
+                                   row->value_len};
+    void *items = lease->keys;
 
-    for (size_t i = 0; i < lease->n_keys && keys != NULL; i++) {
-        keys[i].n = lease->keys[i].len;
-        keys[i].at = arena_copy(&call->work, lease->keys[i].bytes, keys[i].n);
-        if (keys[i].at == NULL) {
-            return false;
-        }
+    if (key.at == NULL ||
+        !arena_reserve(&call->work, &items, lease->n_keys, &lease->keys_capacity, sizeof(key))) {
+        return false;
     }
-    call->lease.keys = keys;
-    call->lease.n_keys = lease->n_keys;
-    return keys != NULL;
+    lease->keys = items;
+    lease->keys[lease->n_keys++] = key;
+    return true;
+}
+
+static enum step keys_taken(struct call *call)
+{
+    return rows_take(call, key_take);
+}
+
+/* The leader names only the first keys. So this node reads them itself. */
+static enum step keys_confirmed(struct call *call)
+{
+    unsigned char prefix[REPLICA_LEASE_KEY_BYTES];
+
+    replica_lease_key(call->lease.id, prefix);
+    prefix[0] = ROW_LEASE_KEY;
+    return fail_or(call, rows_ask(call, prefix, sizeof(prefix), keys_taken));
 }
 
 static enum step told(struct call *call)
@@ -156,11 +225,9 @@ static enum step told(struct call *call)
     if (lease != NULL) {
         call->lease.ttl = (int64_t)(lease->left_ms / 1000);
         call->lease.granted_ttl = (int64_t)(lease->ttl_ms / 1000);
-        if (keys && !keys_take(call, lease)) {
-            return etcd_call_fail(call, ETCD_BUSY);
-        }
     }
-    return fail_or(call, STEP_DONE);
+    call->resume = keys_confirmed;
+    return fail_or(call, keys ? STEP_CONFIRM : STEP_DONE);
 }
 
 static enum step ask(struct call *call)
@@ -176,64 +243,34 @@ void etcd_call_lease_time_to_live(struct call *call, int64_t id, bool keys)
 
 /* ---- All leases ---- */
 
-static enum step page_taken(struct call *call);
-
-static enum step page_ask(struct call *call, const void *from, size_t from_len)
+static bool lease_take(struct call *call, const struct tiers_row *row)
 {
-    static const char end[] = {ROW_LETTER + 1};
+    struct etcd_lease_answer *lease = &call->lease;
+    void *items = lease->leases;
+    uint64_t id;
 
-    call->range = (struct tiers_range){.space = TIERS_SPACE_SYSTEM,
-                                       .from = from,
-                                       .from_len = from_len,
-                                       .to = end,
-                                       .to_len = sizeof(end),
-                                       .keys_max = ROWS_AT_ONCE,
-                                       .bytes_max = ROWS_AT_ONCE * ROW_BYTES};
-    call->resume = page_taken;
-    return STEP_READ;
+    if (row->key_len != REPLICA_LEASE_KEY_BYTES) {
+        return true;
+    }
+    if (!arena_reserve(&call->work, &items, lease->n_leases, &lease->leases_capacity, sizeof(id))) {
+        return false;
+    }
+    lease->leases = items;
+    memcpy(&id, (const char *)row->key + 1, sizeof(id));
+    lease->leases[lease->n_leases++] = be64toh(id);
+    return true;
 }
 
-static enum step page_taken(struct call *call)
+static enum step leases_taken(struct call *call)
 {
-    const struct tiers_range *range = &call->range;
-    struct etcd_lease_answer *lease = &call->lease;
-
-    if (call->status != 0) {
-        return etcd_call_fail(call, etcd_call_error_of_tiers(call->status));
-    }
-    for (size_t i = 0; i < range->n; i++) {
-        void *items = lease->leases;
-        uint64_t id;
-        if (range->rows[i].key_len != ROW_BYTES) {
-            continue;
-        }
-        if (!arena_reserve(&call->work, &items, lease->n_leases, &lease->leases_capacity,
-                           sizeof(id))) {
-            return etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
-        }
-        lease->leases = items;
-        memcpy(&id, (const char *)range->rows[i].key + 1, sizeof(id));
-        lease->leases[lease->n_leases++] = be64toh(id);
-    }
-    call->revision = range->position.revision;
-    if (!range->more || range->n == 0) {
-        return STEP_DONE;
-    }
-    /* The end of a row's key is the next one's beginning. */
-    char *next = arena_take(&call->work, ROW_BYTES + 1);
-    if (next == NULL) {
-        return etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
-    }
-    memcpy(next, range->rows[range->n - 1].key, ROW_BYTES);
-    next[ROW_BYTES] = '\0';
-    return page_ask(call, next, ROW_BYTES + 1);
+    return rows_take(call, lease_take);
 }
 
 static enum step leases_confirmed(struct call *call)
 {
-    static const char begin[] = {ROW_LETTER};
+    static const char prefix[] = {ROW_LEASE};
 
-    return call->status == 0 ? page_ask(call, begin, sizeof(begin)) : fail_or(call, STEP_DONE);
+    return fail_or(call, rows_ask(call, prefix, sizeof(prefix), leases_taken));
 }
 
 static enum step leases_begin(struct call *call)

@@ -18,7 +18,7 @@
     X(ETCD_INVALID_SORT, 3, "etcdserver: invalid sort option")                                     \
     X(ETCD_TOO_LARGE, 3, "etcdserver: request is too large")                                       \
     X(ETCD_TOO_MANY_KEYS, 3, "etcdserver: the range has more than 65536 keys: delete it in parts") \
-    X(ETCD_NESTED, 12, "etcdserver: transactions inside transactions are not supported")           \
+    X(ETCD_NESTED, 3, "etcdserver: transactions are nested more than 32 deep")                     \
     X(ETCD_COMPACTED, 11, "etcdserver: mvcc: required revision has been compacted")                \
     X(ETCD_FUTURE_REVISION, 11, "etcdserver: mvcc: required revision is a future revision")        \
     X(ETCD_NO_SPACE, 8, "etcdserver: mvcc: database space exceeded")                               \
@@ -113,17 +113,6 @@ struct etcd_compare {
     int64_t number;          /* For the others */
 };
 
-enum etcd_op_type { ETCD_RANGE, ETCD_PUT, ETCD_DELETE_RANGE };
-
-struct etcd_op {
-    enum etcd_op_type type;
-    union {
-        struct etcd_range range;
-        struct etcd_put put;
-        struct etcd_delete_range delete_range;
-    };
-};
-
 struct etcd_ops {
     struct etcd_op *ops;
     size_t n;
@@ -133,6 +122,21 @@ struct etcd_txn {
     struct etcd_compare *compares;
     size_t n_compares;
     struct etcd_ops success, failure;
+};
+
+/* Of transactions inside a transaction. Whoever reads a request checks it. */
+#define ETCD_DEPTH_MAX 32
+
+enum etcd_op_type { ETCD_RANGE, ETCD_PUT, ETCD_DELETE_RANGE, ETCD_TXN };
+
+struct etcd_op {
+    enum etcd_op_type type;
+    union {
+        struct etcd_range range;
+        struct etcd_put put;
+        struct etcd_delete_range delete_range;
+        struct etcd_txn txn;
+    };
 };
 
 /* ---- Answers ---- */
@@ -148,13 +152,17 @@ struct etcd_op_answer {
     struct etcd_kvs kvs; /* Of a range; or the earlier ones, if they were asked for */
     bool more;
     uint64_t count; /* Of a range; or how many were deleted */
+    /* Of a transaction, which has no revision of its own */
+    bool succeeded;
+    struct etcd_op_answer *answers;
+    size_t n_answers;
 };
 
 struct etcd_lease_answer {
     uint64_t id;
     int64_t ttl, granted_ttl; /* -1: there is no such lease */
     struct etcd_bytes *keys;
-    size_t n_keys;
+    size_t n_keys, keys_capacity;
     uint64_t *leases; /* Of a list */
     size_t n_leases, leases_capacity;
 };

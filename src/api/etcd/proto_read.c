@@ -243,7 +243,10 @@ static void op_read(struct proto_reader *reader, struct etcd_bytes message, stru
         proto_read_delete_range(reader, request.bytes, &ret_op->delete_range);
         break;
     case PROTO_BYTES(4):
-        fail(reader, ETCD_NESTED);
+        ret_op->type = ETCD_TXN;
+        reader->depth++;
+        proto_read_txn(reader, request.bytes, &ret_op->txn);
+        reader->depth--;
         break;
     default:
         fail(reader, ETCD_KEY_NOT_FOUND); /* That is what etcd says */
@@ -263,7 +266,13 @@ static bool txn_open(struct proto_reader *reader, struct etcd_bytes message, str
         }
     }
     proto_read_end(reader, message);
-    if (counts[0] > COMMAND_OPS_MAX || counts[1] > COMMAND_OPS_MAX || counts[2] > COMMAND_OPS_MAX) {
+    if (reader->depth > ETCD_DEPTH_MAX) {
+        fail(reader, ETCD_NESTED);
+        return false;
+    }
+    reader->n_items += counts[0] + counts[1] + counts[2];
+    if (counts[0] > COMMAND_OPS_MAX || counts[1] > COMMAND_OPS_MAX || counts[2] > COMMAND_OPS_MAX ||
+        reader->n_items > 3 * COMMAND_OPS_MAX) {
         fail(reader, ETCD_TOO_MANY_OPS);
         return false;
     }

@@ -9,7 +9,9 @@
 /* Begins with the arena that gets the operations of transactions. Keeps the first fault. */
 struct proto_reader {
     struct arena *arena;
-    int code; /* gRPC's code of the fault; 0: there is none */
+    unsigned depth; /* Of the transaction that is being read */
+    size_t n_items; /* Compares and operations of all transactions so far */
+    int code;       /* gRPC's code of the fault; 0: there is none */
     const char *fault;
 };
 

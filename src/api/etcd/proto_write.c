@@ -84,13 +84,16 @@ void proto_write_op(struct text *text, const struct etcd_op_answer *answer)
     }
     if (answer->type == ETCD_RANGE) {
         proto_write_range_end(text, answer);
+    } else if (answer->type == ETCD_TXN) {
+        proto_write_txn(text, answer->succeeded, answer->answers, answer->n_answers);
     }
 }
 
 void proto_write_txn(struct text *text, bool succeeded, const struct etcd_op_answer *answers,
                      size_t n)
 {
-    static const unsigned fields[] = {[ETCD_RANGE] = 1, [ETCD_PUT] = 2, [ETCD_DELETE_RANGE] = 3};
+    static const unsigned fields[] = {
+        [ETCD_RANGE] = 1, [ETCD_PUT] = 2, [ETCD_DELETE_RANGE] = 3, [ETCD_TXN] = 4};
 
     proto_put_number(text, 2, succeeded);
     for (size_t i = 0; i < n; i++) {

@@ -24,11 +24,13 @@ static bool is_sorted(const struct etcd_range *request)
     return request->sort_target == ETCD_SORT_KEY && order_of(request) != ETCD_SORT_DESCEND;
 }
 
+bool select_values(const struct etcd_range *request)
+{
+    return !request->count_only && (!request->keys_only || request->sort_target == ETCD_SORT_VALUE);
+}
+
 size_t select_keep(const struct etcd_range *request)
 {
-    if (request->revision > 0) {
-        return SIZE_MAX; /* Only then the count is exact */
-    }
     if (request->count_only) {
         return 0;
     }
@@ -70,8 +72,8 @@ static int kvs_compare(const void *left, const void *right, void *context)
         order = bytes_compare(a->value, b->value);
         break;
     }
-    order = order != 0 ? order : bytes_compare(a->key, b->key);
-    return order_of(request) == ETCD_SORT_DESCEND ? -order : order;
+    order = order_of(request) == ETCD_SORT_DESCEND ? -order : order;
+    return order != 0 ? order : bytes_compare(a->key, b->key);
 }
 
 static void sort(const struct etcd_range *request, struct etcd_kvs *kvs)

@@ -4,6 +4,8 @@
 
 #include "api/etcd/message.h"
 
+/* Whether the answer needs the values. */
+bool select_values(const struct etcd_range *request);
 /* How many keys, from the first one on, the answer can need. The others are only counted. */
 size_t select_keep(const struct etcd_range *request);
 /* `kvs` are the first keys of the range, by key; `count` is the number of all. Moves them. */

@@ -20,8 +20,7 @@ bool span_contains(const struct span *span, struct etcd_bytes key)
            (span->to.n == 0 || bytes_compare(key, span->to) < 0);
 }
 
-/* The first key that can be stored behind these bytes. */
-static bool behind(struct arena *arena, struct etcd_bytes key, struct etcd_bytes *ret_end)
+bool span_behind(struct arena *arena, struct etcd_bytes key, struct etcd_bytes *ret_end)
 {
     unsigned char *end = arena_take(arena, key.n + 1);
 
@@ -37,7 +36,7 @@ static bool behind(struct arena *arena, struct etcd_bytes key, struct etcd_bytes
 static bool bound(struct arena *arena, struct etcd_bytes *bytes)
 {
     return bytes->n <= TIERS_KEY_BYTES_MAX ||
-           behind(arena, (struct etcd_bytes){bytes->at, TIERS_KEY_BYTES_MAX}, bytes);
+           span_behind(arena, (struct etcd_bytes){bytes->at, TIERS_KEY_BYTES_MAX}, bytes);
 }
 
 static bool is_zero_byte(struct etcd_bytes bytes)
@@ -51,7 +50,7 @@ bool span_make(struct arena *arena, struct etcd_bytes key, struct etcd_bytes ran
     *ret_span = (struct span){.from = key, .to = range_end, .single = range_end.n == 0};
     if (ret_span->single) {
         ret_span->empty = key.n > TIERS_KEY_BYTES_MAX;
-        return ret_span->empty || behind(arena, key, &ret_span->to);
+        return ret_span->empty || span_behind(arena, key, &ret_span->to);
     }
     if (is_zero_byte(range_end)) {
         ret_span->to.n = 0;

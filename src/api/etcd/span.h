@@ -15,6 +15,8 @@ struct span {
 /* False: out of memory. */
 bool span_make(struct arena *arena, struct etcd_bytes key, struct etcd_bytes range_end,
                struct span *ret_span);
+/* The first key that can be stored behind this one; empty if there is none. False: out of memory. */
+bool span_behind(struct arena *arena, struct etcd_bytes key, struct etcd_bytes *ret_end);
 int bytes_compare(struct etcd_bytes a, struct etcd_bytes b);
 bool span_contains(const struct span *span, struct etcd_bytes key);
 

@@ -10,7 +10,7 @@ void steps_open(struct steps *steps, struct request *request, void (*done)(struc
 {
     const struct http_server_options *options = &request->loop->server->options;
 
-    etcd_call_open(&steps->call, options->tiers, options->max_value_bytes);
+    etcd_call_open(&steps->call, options->tiers, options->replica, options->max_value_bytes);
     steps->request = request;
     steps->loop = request->loop;
     steps->done = done;

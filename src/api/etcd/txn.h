@@ -1,4 +1,4 @@
-/* A transaction, or a put or delete alone. Part of a call. */
+/* A transaction, or a put or delete alone. Part of a call. txn.c tells how it is carried out. */
 #ifndef TIERKV_API_ETCD_TXN_H
 #define TIERKV_API_ETCD_TXN_H
 
@@ -13,46 +13,84 @@ enum step;
 struct txn_read {
     struct span span;
     struct txn_read *next; /* With the same hash */
+    uint64_t at;           /* A revision that the client has named; 0: none */
+    size_t keep;           /* As in struct fetch */
+    bool values;
+
+    bool known; /* The following are */
     struct etcd_kvs kvs;
-    uint64_t at; /* A revision that the client has named; 0: none */
-    uint64_t count, revision, present;
-    bool values, known;
+    uint64_t count, revision;
+    bool exact;   /* As in struct fetch */
+    bool shown;   /* The answer has its keys */
+    bool guarded; /* The command is refused if one of its keys has changed */
 };
 
-/* An operation of the branch that runs. */
+struct txn_compare {
+    const struct etcd_compare *request;
+    struct span span;
+    struct txn_read *read;
+};
+
+/* An operation. All of a request stand in one array: a transaction, its success, then its failure. */
 struct txn_op {
-    struct span span;      /* Of a range or a delete */
+    const struct etcd_op *request;
+    struct span span;
+    struct txn_op *parent; /* Its transaction. NULL: this is the whole request */
+
+    bool runs;             /* It lies on the chosen path. Only then the following count */
     struct txn_read *read; /* NULL: it needs none */
-    size_t command;        /* Its place in the command; SIZE_MAX: it changes nothing */
+    size_t command;        /* Its place in the command, if it changes keys */
+
+    /* Of a transaction */
+    struct txn_op *failure, *end;
+    struct txn_compare *compares;
+    const struct txn_compare *failed; /* The first that does not hold. NULL: all hold */
+    struct etcd_op_answer *answer;
 };
 
 struct txn {
-    const struct etcd_txn *request;
-    const struct etcd_ops *branch; /* NULL: not chosen yet */
-    unsigned attempts;
-    bool confirmed; /* What is read is linearizable */
+    struct etcd_op request;
+    struct txn_op *ops, *end;
+    struct txn_compare *compares;
+    size_t n_compares;
 
-    struct txn_read **reads;
-    size_t n_reads, reads_max, next;
-    struct txn_read **table;
-    size_t table_mask;
-    struct txn_read **of_compares; /* For each */
-    struct txn_op *ops;            /* For each of the branch */
+    bool confirmed; /* What is read is linearizable, or need not be */
+    bool contended; /* A command was refused, and the history can tell what others have changed */
+    bool unaided;   /* The history could not tell */
+    bool committed;
+    bool writes;    /* The chosen path puts or deletes */
+    bool lacks_key; /* It keeps the value or lease of an absent key */
+
+    /* Of one attempt, in call->work */
+    struct txn_read **reads, **table;
+    size_t n_reads, next, table_mask;
     struct command_op *command;
     size_t n_command;
+    uint64_t before;        /* The revision on which the transaction works */
+    const uint32_t *counts; /* See struct replica_operation */
 };
 
-/* ETCD_OK, or why etcd refuses the request. */
-enum etcd_error txn_check(struct call *call, const struct etcd_txn *request);
-/* Begins the work on txn->request, or begins it anew. */
-enum step txn_begin(struct call *call);
-/* The same after a read index: then this node has every revision that the client can name. */
-enum step txn_confirm(struct call *call);
+static inline bool txn_op_writes(const struct txn_op *op)
+{
+    return op->request->type == ETCD_PUT ||
+           (op->request->type == ETCD_DELETE_RANGE && !op->span.empty);
+}
 
-/* ---- Of txn_answer.c ---- */
+/* txn_check.c: lays txn->request out in txn->ops and txn->compares. ETCD_OK, or why etcd refuses it. */
+enum etcd_error txn_check(struct call *call);
 
-/* Writes what each operation has done into call->answers. `before` is the revision before the
- * transaction; `counts`: see struct replica_operation. False: out of memory. */
-bool txn_answer(struct call *call, uint64_t before, uint64_t revision, const uint32_t *counts);
+/* txn_path.c. Both add to txn->reads. False: out of memory. */
+
+/* Begins an attempt, with the reads of all compares. */
+bool txn_path_open(struct call *call);
+/* Chooses the operations that run. The reads of the compares are known. */
+bool txn_path_choose(struct call *call);
+
+/* txn_command.c: makes txn->command for the chosen path, whose reads are known. */
+enum etcd_error txn_command_make(struct call *call);
+
+/* txn_answer.c: writes what each operation has done into call->answers. The reads that are shown are as of
+ * txn->before. False: out of memory. */
+bool txn_answer(struct call *call);
 
 #endif

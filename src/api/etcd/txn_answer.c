@@ -1,108 +1,125 @@
 /* What each operation of a transaction has done: see txn.h. Reads show the keys as they were before the
- * transaction, with the changes of the operations before the read. */
+ * transaction, with the changes of the operations before the read. No I/O. */
 #include "api/etcd/call.h"
+#include "api/etcd/kvs.h"
 #include "api/etcd/select.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-static int kvs_compare(const void *left, const void *right)
+static void delete_show(struct etcd_kvs *kvs, const struct span *span)
 {
-    return bytes_compare(((const struct etcd_kv *)left)->key, ((const struct etcd_kv *)right)->key);
-}
+    size_t kept = 0;
 
-static void put_show(struct etcd_kvs *kvs, size_t n_before, const struct command_op *op,
-                     uint64_t revision)
-{
-    struct etcd_kv kv = {.key = {op->key, op->key_len}};
-    struct etcd_kv *old =
-        n_before > 0 ? bsearch(&kv, kvs->kvs, n_before, sizeof(kv), kvs_compare) : NULL;
-
-    kv.value = (struct etcd_bytes){op->value, op->value_len};
-    kv.create_revision = old != NULL ? old->create_revision : revision;
-    kv.mod_revision = revision;
-    kv.version = old != NULL ? old->version + 1 : 1;
-    kv.lease = op->lease;
-    *(old != NULL ? old : &kvs->kvs[kvs->n++]) = kv;
-}
-
-/* Drops the keys that the operations have deleted. */
-static void deleted_drop(const struct txn *txn, size_t n_ops, struct etcd_kvs *kvs)
-{
-    for (size_t i = 0; i < n_ops; i++) {
-        size_t kept = 0;
-        if (txn->branch->ops[i].type != ETCD_DELETE_RANGE) {
-            continue;
-        }
-        for (size_t k = 0; k < kvs->n; k++) {
-            if (!span_contains(&txn->ops[i].span, kvs->kvs[k].key)) {
-                kvs->kvs[kept++] = kvs->kvs[k];
-            }
-        }
-        kvs->n = kept;
-    }
-}
-
-/* The keys of a read, after the first operations. No key is put twice, nor put and deleted. So the deletes
- * can come first. False: out of memory. */
-static bool kvs_show(struct call *call, size_t n_ops, const struct txn_read *read,
-                     uint64_t revision, struct etcd_kvs *ret_kvs)
-{
-    const struct txn *txn = &call->txn;
-    struct etcd_kvs kvs = {.n = read->kvs.n};
-
-    n_ops = read->at == 0 ? n_ops : 0;
-    kvs.kvs = arena_take(&call->work, (kvs.n + n_ops) * sizeof(*kvs.kvs));
-    if (kvs.kvs == NULL) {
-        return false;
-    }
-    if (kvs.n > 0) {
-        memcpy(kvs.kvs, read->kvs.kvs, kvs.n * sizeof(*kvs.kvs));
-    }
-    deleted_drop(txn, n_ops, &kvs);
-    size_t n_before = kvs.n;
-    for (size_t i = 0; i < n_ops; i++) {
-        const struct etcd_op *op = &txn->branch->ops[i];
-        if (op->type == ETCD_PUT && span_contains(&read->span, op->put.key)) {
-            put_show(&kvs, n_before, &txn->command[txn->ops[i].command], revision);
+    for (size_t i = 0; i < kvs->n; i++) {
+        if (!span_contains(span, kvs->kvs[i].key)) {
+            kvs->kvs[kept++] = kvs->kvs[i];
         }
     }
-    if (kvs.n > n_before) {
-        qsort(kvs.kvs, kvs.n, sizeof(*kvs.kvs), kvs_compare);
+    kvs->n = kept;
+}
+
+/* Only the first rows are in order. False: out of memory. */
+static bool put_show(struct call *call, struct etcd_kvs *kvs, size_t n_sorted,
+                     const struct command_op *put)
+{
+    const struct etcd_bytes key = {put->key, put->key_len};
+    struct etcd_kv *old = kvs_find(kvs->kvs, n_sorted, key);
+    const struct etcd_kv kv = {.key = key,
+                               .value = {put->value, put->value_len},
+                               .create_revision =
+                                   old != NULL ? old->create_revision : call->revision,
+                               .mod_revision = call->revision,
+                               .version = old != NULL ? old->version + 1 : 1,
+                               .lease = put->lease};
+
+    if (old == NULL) {
+        return kvs_add(&call->work, kvs, kv);
     }
-    *ret_kvs = kvs;
+    *old = kv;
     return true;
 }
 
-bool txn_answer(struct call *call, uint64_t before, uint64_t revision, const uint32_t *counts)
+/* The keys of an operation's read, after the operations before it. No key is put twice, nor put and deleted.
+ * So the deletes can come first. False: out of memory. */
+static bool read_show(struct call *call, const struct txn_op *reader, struct etcd_kvs *kvs)
 {
     const struct txn *txn = &call->txn;
-    struct etcd_op_answer *answers =
-        arena_take_zeros(&call->work, txn->branch->n, sizeof(*answers));
-    bool changed = false;
+    const struct txn_read *read = reader->read;
 
-    for (size_t i = 0; i < txn->branch->n; i++) {
-        const struct etcd_op *op = &txn->branch->ops[i];
-        const struct txn_op *done = &txn->ops[i];
-        struct etcd_kvs kvs = {0};
-        if (answers == NULL ||
-            (done->read != NULL && !kvs_show(call, i, done->read, revision, &kvs))) {
+    kvs->n = kvs->capacity = read->kvs.n;
+    kvs->kvs = arena_copy(&call->work, read->kvs.kvs, kvs->n * sizeof(*kvs->kvs));
+    if (kvs->kvs == NULL || !txn->writes || read->at != 0 || reader->request->type == ETCD_PUT) {
+        return kvs->kvs != NULL;
+    }
+    for (const struct txn_op *op = txn->ops; op < reader; op++) {
+        if (op->runs && op->request->type == ETCD_DELETE_RANGE) {
+            delete_show(kvs, &op->span);
+        }
+    }
+    size_t n_sorted = kvs->n;
+    for (const struct txn_op *op = txn->ops; op < reader; op++) {
+        if (op->runs && op->request->type == ETCD_PUT &&
+            span_contains(&read->span, op->span.from) &&
+            !put_show(call, kvs, n_sorted, &txn->command[op->command])) {
             return false;
         }
-        answers[i].type = op->type;
-        if (op->type == ETCD_RANGE) {
-            select_keys(&op->range, kvs, kvs.n, &answers[i]);
-        } else if (op->type == ETCD_PUT) {
-            changed = true;
-            answers[i].kvs = op->put.prev_kv ? kvs : (struct etcd_kvs){0};
-        } else if (done->command != SIZE_MAX) {
-            answers[i].kvs = kvs;
-            answers[i].count = counts != NULL ? counts[done->command] : 0;
-            changed = changed || answers[i].count > 0;
-        }
-        answers[i].revision = changed ? revision : before;
     }
-    call->answers = answers;
-    call->n_answers = txn->branch->n;
+    if (kvs->n > n_sorted) {
+        kvs_sort(kvs);
+    }
+    return true;
+}
+
+/* *revision is that of the operations before, and becomes this one's. False: out of memory. */
+static bool op_answer(struct call *call, struct txn_op *op, uint64_t *revision,
+                      struct etcd_op_answer *answer)
+{
+    const struct etcd_op *request = op->request;
+
+    answer->type = request->type;
+    switch (request->type) {
+    case ETCD_TXN:
+        op->answer = answer;
+        answer->succeeded = op->failed == NULL;
+        answer->answers = arena_take_zeros(
+            &call->work, answer->succeeded ? request->txn.success.n : request->txn.failure.n,
+            sizeof(*answer));
+        return answer->answers != NULL;
+    case ETCD_PUT:
+        answer->revision = *revision = call->revision;
+        return !request->put.prev_kv || read_show(call, op, &answer->kvs);
+    case ETCD_DELETE_RANGE:
+        answer->count =
+            txn_op_writes(op) && call->txn.counts != NULL ? call->txn.counts[op->command] : 0;
+        answer->revision = *revision = answer->count > 0 ? call->revision : *revision;
+        return !request->delete_range.prev_kv || read_show(call, op, &answer->kvs);
+    case ETCD_RANGE:
+        break;
+    }
+    if (!read_show(call, op, &answer->kvs)) {
+        return false;
+    }
+    answer->revision = *revision;
+    select_keys(&request->range, answer->kvs, op->read->count - op->read->kvs.n + answer->kvs.n,
+                answer);
+    return true;
+}
+
+bool txn_answer(struct call *call)
+{
+    const struct txn *txn = &call->txn;
+    struct etcd_op_answer *whole = arena_take_zeros(&call->work, 1, sizeof(*whole));
+    uint64_t revision = txn->before;
+
+    if (whole == NULL || !op_answer(call, txn->ops, &revision, whole)) {
+        return false;
+    }
+    for (struct txn_op *op = txn->ops + 1; op < txn->end; op++) {
+        struct etcd_op_answer *parent = op->parent->answer;
+        if (op->runs && !op_answer(call, op, &revision, &parent->answers[parent->n_answers++])) {
+            return false;
+        }
+    }
+    call->succeeded = whole->succeeded;
+    call->answers = whole->answers;
+    call->n_answers = whole->n_answers;
     return true;
 }
