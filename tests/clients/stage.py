@@ -1,7 +1,8 @@
 """usage: stage.py TIERKVD STORY [ARGUMENT]...
 
 Starts a cluster of three on loopback, runs the story in an empty folder, and removes everything.
-A story passes if it ends with 0 and all nodes then stop cleanly. Its environment has, as HOST:PORT:
+A story passes if it ends with 0, all nodes still answer, and the followers stop cleanly.
+Its environment has, as HOST:PORT:
 
   STORY_HTTP, STORY_ETCD, STORY_DNS  http-listen, etcd-listen and dns-listen of a follower
   STORY_HTTP_ALL, STORY_ETCD_ALL     those of all nodes, with commas; the leader comes last
@@ -45,6 +46,9 @@ class Server:
             time.sleep(0.02)
         sys.exit(f"no answer to {path}\n{self.tail()}")
 
+    def leads(self) -> bool:
+        return bool(json.loads(self.get("/status"))["role"] == "leader")
+
     def tail(self) -> str:
         return "\n".join([f"---- {self.log.name}", *self.log.read_text(errors="replace").splitlines()[-40:]])
 
@@ -71,12 +75,12 @@ def start_cluster(stack: ExitStack, folder: Path, program: str) -> list[Server]:
         addresses = {kind: free_address(stack) for kind in ("http", "raft", "etcd", "dns")}
         # The long timeout keeps the leader in office on a busy machine.
         arguments = [program, f"--data-dir={folder / name}", f"--node-id={name}", "--election-timeout=5s"]
-        arguments += [f"--{kind}-listen={address}" for kind, address in addresses.items() if kind != "etcd"]
+        arguments += [f"--{kind}-listen={address}" for kind, address in addresses.items()]
         arguments += [f"--join={first.addresses['http']}" for first in nodes[:1]]
         nodes.append(Server(folder / f"{name}.log", arguments, addresses))
         stack.callback(nodes[-1].kill)
         nodes[-1].get("/readyz")
-    return sorted(nodes, key=lambda node: bool(json.loads(node.get("/status"))["role"] == "leader"))
+    return sorted(nodes, key=Server.leads)
 
 
 def start_etcd(stack: ExitStack, folder: Path) -> Server:
@@ -120,12 +124,13 @@ def main(program: str, story: list[str]) -> bool:
             etcd.get("/health")
             environment["STORY_REAL_ETCD"] = etcd.addresses["http"]
         passed = run_story(story, folder / "story", environment)
-        for node in reversed(nodes):
+        # A leader that stops would wait for a successor.
+        followers = [node for node in nodes if not node.leads()]
+        for node in followers:
             node.process.terminate()
-        for node in nodes:
+        for node in followers:
             if node.process.wait(WAIT_S_MAX) != 0:
-                print(f"a node ended with status {node.process.returncode}\n{node.tail()}")
-                passed = False
+                sys.exit(f"a node ended with status {node.process.returncode}\n{node.tail()}")
     return passed
 
 

@@ -1,0 +1,93 @@
+// Ranges with more keys than the engine reads at once.
+package story
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/mvcc/mvccpb"
+)
+
+// list reads a prefix in pages at one revision, as Kubernetes does. Revision 0: that of the first page.
+func list(t *testing.T, s store, prefix string, limit, revision int64) ([]*mvccpb.KeyValue, int64) {
+	var kvs []*mvccpb.KeyValue
+	var count int64
+	for from, turn := prefix, 0; ; turn++ {
+		page := must(s.node(turn/2).Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)),
+			clientv3.WithLimit(limit), clientv3.WithRev(revision)))
+		if revision == 0 {
+			revision = page.Header.Revision
+		}
+		if turn == 0 {
+			count = page.Count
+		}
+		expect(t, "keys left", page.Count, count-int64(len(kvs)))
+		kvs = append(kvs, page.Kvs...)
+		if !page.More || t.Failed() {
+			expect(t, "keys in all pages", int64(len(kvs)), count)
+			return kvs, revision
+		}
+		from = string(kvs[len(kvs)-1].Key) + "\x00"
+	}
+}
+
+// Writers move keys between both ends of the range, so each revision has the same number of keys.
+func TestListsAndCountsAreOfOneRevisionWhileOthersWrite(t *testing.T) {
+	const n = 12000
+	onBoth(t, func(t *testing.T, s store) {
+		fill(s.node(0), "many/", n)
+		meanwhile(t, 3, func(worker, round int) {
+			from, to := numbered("many/", worker*50+round%50), numbered("many/z", worker*50+round%50)
+			if round/50%2 == 1 {
+				from, to = to, from
+			}
+			commit(s.node(worker), clientv3.OpDelete(from), clientv3.OpPut(to, "moved"),
+				clientv3.OpPut(numbered("many/", 1000+round*997%10000), fmt.Sprint(round)))
+		})
+		prefix, one := clientv3.WithPrefix(), clientv3.WithLimit(1)
+		for round := 0; round < rounds(3) && !t.Failed(); round++ {
+			client := s.node(round)
+			expect(t, "count alone", must(client.Get(ctx, "many/", prefix, clientv3.WithCountOnly())).Count, n)
+			expect(t, "count with a limit", must(client.Get(ctx, "many/", prefix, one)).Count, n)
+			halves := commit(client, clientv3.OpGet("many/0", prefix, one), clientv3.OpGet("many/z", prefix)).Responses
+			expect(t, "counts of a transaction", halves[0].GetResponseRange().Count+halves[1].GetResponseRange().Count, n)
+			whole := must(client.Get(ctx, "many/", prefix))
+			expect(t, "keys", len(whole.Kvs), n)
+			paged, _ := list(t, s, "many/", 1000, whole.Header.Revision)
+			expect(t, "pages", paged, whole.Kvs)
+		}
+	})
+}
+
+func TestALeaseNamesAllItsKeysAndThePastKeepsThem(t *testing.T) {
+	const n = 10500
+	onBoth(t, func(t *testing.T, s store) {
+		client := s.node(0)
+		lease := must(client.Grant(ctx, 600)).ID
+		fill(client, "leased/", n, clientv3.WithLease(lease))
+		keys := map[string]bool{}
+		for _, key := range must(client.TimeToLive(ctx, lease, clientv3.WithAttachedKeys())).Keys {
+			keys[string(key)] = true
+		}
+		expect(t, "keys", len(keys), n)
+		before := must(client.Get(ctx, "leased/", clientv3.WithPrefix(), clientv3.WithLimit(5)))
+		must(client.Revoke(ctx, lease))
+		past := must(client.Get(ctx, "leased/", clientv3.WithPrefix(), clientv3.WithLimit(5),
+			clientv3.WithRev(before.Header.Revision)))
+		expect(t, "count", past.Count, n)
+		expect(t, "first keys", past.Kvs, before.Kvs)
+	})
+}
+
+func TestAPageEndsBeforeItIsTooLarge(t *testing.T) {
+	const n = 36
+	for i := 0; i < n; i++ {
+		must(nodes[2].Put(ctx, numbered("large/", i), strings.Repeat("x", 1000000)))
+	}
+	kvs, _ := list(t, nodes, "large/", 500, 0)
+	expect(t, "keys", len(kvs), n)
+	_, err := nodes[0].Get(ctx, "large/", clientv3.WithPrefix())
+	expect(t, "asks for a limit", strings.Contains(fmt.Sprint(err), "set a limit"), true)
+}
