@@ -214,30 +214,35 @@ static void request_refuse(struct request *request, int status)
     }
 }
 
-void request_submit(struct request *request, struct replica_operation *operation,
-                    void (*replied)(struct request *, const struct replica_operation *))
+int request_try_submit(struct request *request, struct replica_operation *operation,
+                       void (*replied)(struct request *, const struct replica_operation *))
 {
-    int status;
-
-    if (operation == NULL) {
-        request_refuse(request, REPLICA_NO_MEMORY);
-        return;
-    }
     operation->owner = request;
     operation->reply = request->loop->inbox;
     operation->forward =
         operation->forward || request->req == NULL || forward_wanted(request->req, request->loop);
     request->replied = replied;
     request->outcome_known = false;
-    status = replica_admit(request->loop->server->options.replica, operation);
+    int status = replica_admit(request->loop->server->options.replica, operation);
     if (status != 0) {
         replica_operation_free(operation);
-        request_refuse(request, status);
-        return;
+        return status;
     }
     outgoing_add(request->loop, operation);
     request->references++;
     request->loop->n_waiting++;
+    return 0;
+}
+
+void request_submit(struct request *request, struct replica_operation *operation,
+                    void (*replied)(struct request *, const struct replica_operation *))
+{
+    int status =
+        operation != NULL ? request_try_submit(request, operation, replied) : REPLICA_NO_MEMORY;
+
+    if (status != 0) {
+        request_refuse(request, status);
+    }
 }
 
 void request_send_off(struct loop *loop, struct replica_operation *operation)

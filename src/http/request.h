@@ -64,6 +64,9 @@ struct request *request_new(h2o_req_t *req, struct loop *loop);
  * it at once, this function answers the request. */
 void request_submit(struct request *request, struct replica_operation *operation,
                     void (*replied)(struct request *, const struct replica_operation *));
+/* The same, but a refusal is returned as a REPLICA_ code, and the request still waits. */
+int request_try_submit(struct request *request, struct replica_operation *operation,
+                       void (*replied)(struct request *, const struct replica_operation *));
 /* Submits an operation whose result nobody waits for. Takes it over. */
 void request_send_off(struct loop *loop, struct replica_operation *operation);
 /* Waits for the next read-index operation, which many reads share. Then calls `replied`. */

@@ -18,7 +18,10 @@ enum step {
     STEP_READ,    /* Read call->range -> status (TIERS_), and the range's own results */
     STEP_SUBMIT,  /* Carry out call->operation, and take it over -> status (REPLICA_), reply */
     STEP_WAIT,    /* Go on a little later */
-    STEP_DONE,    /* call->error, or the answer */
+    /* Wait for a change of call->watched after call->revision -> status (REPLICA_), and its revision;
+     * 0: it is not known whether there was one */
+    STEP_WATCH,
+    STEP_DONE, /* call->error, or the answer */
 };
 
 struct call {
@@ -28,8 +31,12 @@ struct call {
     const struct replica *replica;
     size_t value_bytes_max;
     enum step (*resume)(struct call *call);
+    /* If set, it goes on after a STEP_DONE without an error: the work was a part of a larger one */
+    enum step (*then)(struct call *call);
+    struct etcd_bytes abandoned; /* A key to delete if the client goes away; may be empty */
 
     struct etcd_bytes key;
+    const struct span *watched;
     struct tiers_range range;
     struct replica_operation *operation;
     int status;
@@ -43,6 +50,7 @@ struct call {
     const struct etcd_op_answer *answers; /* Of its operations; one for range, put and delete */
     size_t n_answers;
     struct etcd_lease_answer lease;
+    struct election *election;
 
     /* For the functions that work on it */
     struct fetch fetch;

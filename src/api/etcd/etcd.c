@@ -3,6 +3,7 @@
 
 #include "api/etcd/cluster.h"
 #include "api/etcd/json_cluster.h"
+#include "api/etcd/json_election.h"
 #include "api/etcd/json_read.h"
 #include "api/etcd/run.h"
 #include "api/etcd/watch.h"
@@ -184,11 +185,16 @@ static const struct route {
     {"maintenance/defragment", NULL, json_nothing},
     {"maintenance/transfer-leadership", &json_move_leader, NULL},
     {"auth/authenticate", NULL, json_authenticate},
+    {"lock/lock", &json_lock, NULL},
+    {"lock/unlock", &json_unlock, NULL},
+    {"election/campaign", &json_campaign, NULL},
+    {"election/proclaim", &json_proclaim, NULL},
+    {"election/resign", &json_resign, NULL},
+    {"election/leader", &json_leader, NULL},
     /* All others of these groups. */
     {"cluster/*", NULL, json_unimplemented},
     {"maintenance/*", NULL, json_unimplemented},
     {"auth/*", NULL, json_unimplemented},
-    {"lock/*", NULL, json_unimplemented},
     {"election/*", NULL, json_unimplemented},
 };
 

@@ -36,6 +36,10 @@
     X(ETCD_NOT_LEADER, 9, "etcdserver: not leader")                                                \
     X(ETCD_BAD_TRANSFEREE, 9, "etcdserver: bad leader transferee")                                 \
     X(ETCD_AUTH_NOT_ENABLED, 9, "etcdserver: authentication is not enabled")                       \
+    X(ETCD_NOT_ELECTED, 2, "election: not leader")                                                 \
+    X(ETCD_NONE_ELECTED, 2, "election: no leader")                                                 \
+    X(ETCD_NO_LEADER_KEY, 2, "\"leader\" field must be provided")                                  \
+    X(ETCD_SESSION_EXPIRED, 2, "mutex: session is expired")                                        \
     X(ETCD_NO_LEADER, 14, "etcdserver: no leader")                                                 \
     X(ETCD_TIMEOUT, 14, "etcdserver: request timed out")                                           \
     X(ETCD_STOPPED, 14, "etcdserver: server stopped")                                              \

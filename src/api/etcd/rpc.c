@@ -24,6 +24,7 @@ static const struct grpc_method *find(const char *path, size_t length)
         {rpc_lease_methods, rpc_lease_n},
         {rpc_cluster_methods, rpc_cluster_n},
         {rpc_maintenance_methods, rpc_maintenance_n},
+        {rpc_election_methods, rpc_election_n},
         {rpc_auth_methods, rpc_auth_n},
         {rpc_health_methods, rpc_health_n},
     };
@@ -79,9 +80,21 @@ static void answer_end(struct rpc *rpc)
     if (rpc->type->write != NULL) {
         rpc->type->write(rpc->out, &rpc->steps.call);
     }
-    request_take(rpc->steps.request);
     grpc_message_end(rpc->call);
-    grpc_end(rpc->call, 0, NULL);
+    if (rpc->call->method->sent == NULL) {
+        request_take(rpc->steps.request);
+        grpc_end(rpc->call, 0, NULL);
+    }
+}
+
+void rpc_sent(struct grpc_call *call)
+{
+    struct rpc *rpc = call->own;
+
+    if (rpc->out != NULL && rpc->steps.request->waits) {
+        rpc->out = NULL;
+        steps_run(&rpc->steps);
+    }
 }
 
 static void keys_go_on(h2o_timeout_entry_t *entry);

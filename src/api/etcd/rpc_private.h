@@ -64,6 +64,8 @@ struct rpc {
 #define RPC_OWN_BYTES sizeof(struct rpc)
 
 void rpc_message(struct grpc_call *call, const void *bytes, size_t n);
+/* For a stream of answers: the call goes on when the last one has left. */
+void rpc_sent(struct grpc_call *call);
 void rpc_closed(struct grpc_call *call);
 void rpc_fixed(struct grpc_call *call, const void *bytes, size_t n);
 void rpc_fail(struct grpc_call *call, enum etcd_error error);
@@ -72,8 +74,9 @@ void *rpc_room(struct proto_reader *reader, size_t size);
 
 /* One table for each group. */
 extern const struct rpc_method rpc_kv_methods[], rpc_lease_methods[], rpc_cluster_methods[],
-    rpc_maintenance_methods[], rpc_auth_methods[], rpc_health_methods[], rpc_watch_methods[];
-extern const size_t rpc_kv_n, rpc_lease_n, rpc_cluster_n, rpc_maintenance_n, rpc_auth_n,
-    rpc_health_n, rpc_watch_n;
+    rpc_maintenance_methods[], rpc_election_methods[], rpc_auth_methods[], rpc_health_methods[],
+    rpc_watch_methods[];
+extern const size_t rpc_kv_n, rpc_lease_n, rpc_cluster_n, rpc_maintenance_n, rpc_election_n,
+    rpc_auth_n, rpc_health_n, rpc_watch_n;
 
 #endif

@@ -17,14 +17,30 @@ void steps_open(struct steps *steps, struct request *request, void (*done)(struc
     request->own = steps;
 }
 
+static void key_abandon(struct steps *steps)
+{
+    const struct etcd_bytes key = steps->call.abandoned;
+    struct replica_operation *operation = replica_delete_new(key.at, key.n);
+
+    steps->call.abandoned.n = 0;
+    if (operation != NULL) {
+        operation->forward = true;
+        request_send_off(steps->loop, operation);
+    }
+}
+
 void steps_close(struct steps *steps)
 {
+    if (steps->call.abandoned.n > 0 && steps->request->waits) {
+        key_abandon(steps);
+    }
     if (steps->reading) {
         tiers_reader_range_cancel(steps->loop->reader, &steps->call.range);
     }
     if (steps->record != NULL) {
         tiers_record_release(steps->record);
     }
+    steps_watch_end(steps);
     h2o_timeout_unlink(&steps->again);
     if (h2o_linklist_is_linked(&steps->waiting)) {
         h2o_linklist_unlink(&steps->waiting);
@@ -176,8 +192,13 @@ static bool submit(struct steps *steps)
         return true;
     }
     operation->forward = true; /* etcd's clients do not follow redirects */
-    request_submit(steps->request, operation, replied);
-    return false;
+    if (!steps->call.txn.committed) {
+        request_submit(steps->request, operation, replied);
+        return false;
+    }
+    /* The server's own refusal would tell the client that nothing was changed. */
+    steps->call.status = request_try_submit(steps->request, operation, replied);
+    return steps->call.status != 0;
 }
 
 static void wait_over(h2o_timeout_entry_t *entry)
@@ -191,18 +212,41 @@ static void wait_over(h2o_timeout_entry_t *entry)
 
 /* ---- The loop ---- */
 
+static void client_vanished(struct request *request)
+{
+    struct steps *steps = request->own;
+
+    if (steps->call.abandoned.n > 0) {
+        key_abandon(steps);
+    }
+}
+
+static enum step step_next(struct steps *steps)
+{
+    struct call *call = &steps->call;
+    enum step step = call->resume(call);
+
+    if (steps->record != NULL) {
+        tiers_record_release(steps->record);
+        steps->record = NULL;
+    }
+    steps->request->vanished = call->abandoned.n > 0 ? client_vanished : NULL;
+    if (step != STEP_DONE || call->error != ETCD_OK || call->then == NULL) {
+        return step;
+    }
+    call->resume = call->then;
+    call->then = NULL;
+    call->txn.committed = false;
+    return STEP_AGAIN;
+}
+
 void steps_run(struct steps *steps)
 {
     bool goes_on = true;
 
     while (goes_on) {
         steps->going = true;
-        enum step step = steps->call.resume(&steps->call);
-        if (steps->record != NULL) {
-            tiers_record_release(steps->record);
-            steps->record = NULL;
-        }
-        switch (step) {
+        switch (step_next(steps)) {
         case STEP_AGAIN:
             break;
         case STEP_CONFIRM:
@@ -224,6 +268,10 @@ void steps_run(struct steps *steps)
         case STEP_WAIT:
             again_soon(steps, wait_over);
             goes_on = false;
+            break;
+        case STEP_WATCH:
+            steps->call.status = steps_watch_begin(steps);
+            goes_on = steps->call.status != 0;
             break;
         case STEP_DONE:
             steps->going = false;

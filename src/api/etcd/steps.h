@@ -16,8 +16,9 @@ struct steps {
 
     /* For steps.c */
     const struct tiers_record *record;
-    bool going, replied; /* For reads that are answered at once */
-    bool reading;        /* call.range is being read */
+    bool going, replied;       /* For reads that are answered at once */
+    bool reading;              /* call.range is being read */
+    struct steps_watch *watch; /* NULL: it waits for no change */
     h2o_timeout_entry_t again;
     h2o_linklist_t waiting; /* For its turn to read a range */
 };
@@ -32,5 +33,9 @@ void steps_close(struct steps *steps);
 
 /* The header of an answer, as of that revision. */
 struct etcd_header steps_header(struct loop *loop, uint64_t revision);
+
+/* For steps.c, in steps_watch.c. 0: the steps go on later; or a REPLICA_ code. */
+int steps_watch_begin(struct steps *steps);
+void steps_watch_end(struct steps *steps);
 
 #endif

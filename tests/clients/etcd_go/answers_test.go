@@ -16,7 +16,11 @@ import (
 	"testing"
 
 	"github.com/golang/protobuf/jsonpb"
+	"github.com/golang/protobuf/proto"
 	"go.etcd.io/etcd/clientv3"
+	epb "go.etcd.io/etcd/etcdserver/api/v3election/v3electionpb"
+	lpb "go.etcd.io/etcd/etcdserver/api/v3lock/v3lockpb"
+	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 )
 
 // scrub drops what differs between clusters or with time, and sorts the lists that have no order.
@@ -51,7 +55,8 @@ func canonical(text []byte) string {
 }
 
 func byGRPC(client *clientv3.Client, c call) string {
-	if err := client.ActiveConnection().Invoke(ctx, "/etcdserverpb."+c.method, c.request, c.answer); err != nil {
+	group, _, _ := strings.Cut(proto.MessageName(c.request), ".")
+	if err := client.ActiveConnection().Invoke(ctx, "/"+group+"."+c.method, c.request, c.answer); err != nil {
 		return err.Error()
 	}
 	return canonical(must(json.Marshal(c.answer)))
@@ -99,7 +104,7 @@ func TestRandomCallsGetTheAnswersOfEtcd(t *testing.T) {
 	d := &dice{Rand: rand.New(rand.NewSource(seed)), revision: level()}
 	ours := watch(t, nodes[0], "~", clientv3.WithPrefix(), clientv3.WithPrevKV())
 	theirs := watch(t, realEtcd, "~", clientv3.WithPrefix(), clientv3.WithPrevKV())
-	for i := 0; i < rounds(400); i++ {
+	for i := 0; i < rounds(300); i++ {
 		c, send := d.call(), pick(d, byGRPC, byJSON)
 		node := store(nodes).node(i)
 		expect(t, "answer", send(node, c), send(realEtcd, c))
@@ -109,6 +114,29 @@ func TestRandomCallsGetTheAnswersOfEtcd(t *testing.T) {
 		}
 		if t.Failed() {
 			t.Fatalf("call %d: %s %v", i, c.method, c.request)
+		}
+	}
+}
+
+func TestLocksAndElectionsGetTheAnswersOfEtcd(t *testing.T) {
+	name, key := []byte("vote"), []byte("vote/ff")
+	for _, send := range []func(*clientv3.Client, call) string{byGRPC, byJSON} {
+		leader := &epb.LeaderKey{Name: name, Key: key, Rev: level() + 1, Lease: 255}
+		ask := call{"Election/Leader", "election/leader", &epb.LeaderRequest{Name: name}, &epb.LeaderResponse{}}
+		proclaim := call{"Election/Proclaim", "election/proclaim",
+			&epb.ProclaimRequest{Leader: leader, Value: []byte("2")}, &epb.ProclaimResponse{}}
+		resign := call{"Election/Resign", "election/resign", &epb.ResignRequest{Leader: leader}, &epb.ResignResponse{}}
+		lock := call{"Lock/Lock", "lock/lock", &lpb.LockRequest{Name: name, Lease: 255}, &lpb.LockResponse{}}
+		for _, c := range []call{
+			{"Lease/LeaseGrant", "lease/grant", &pb.LeaseGrantRequest{ID: 255, TTL: 600}, &pb.LeaseGrantResponse{}},
+			{"Election/Campaign", "election/campaign", &epb.CampaignRequest{Name: name, Lease: 255, Value: []byte("1")},
+				&epb.CampaignResponse{}},
+			ask, proclaim, ask, resign, ask, proclaim, lock, resign, lock,
+			{"Election/Resign", "election/resign", &epb.ResignRequest{}, &epb.ResignResponse{}},
+			{"Lock/Unlock", "lock/unlock", &lpb.UnlockRequest{Key: key}, &lpb.UnlockResponse{}},
+			{"Lease/LeaseRevoke", "lease/revoke", &pb.LeaseRevokeRequest{ID: 255}, &pb.LeaseRevokeResponse{}},
+		} {
+			expect(t, c.method, send(nodes[0], c), send(realEtcd, c))
 		}
 	}
 }

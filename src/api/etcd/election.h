@@ -1,0 +1,38 @@
+/* etcd's services Lock and Election. A candidate puts the key NAME/LEASE with its lease, and leads once no key
+ * below NAME/ is older. A lock is an election without values. Clients that follow this recipe by themselves,
+ * such as etcdctl, take part in the same elections. Part of a call. */
+#ifndef TIERKV_API_ETCD_ELECTION_H
+#define TIERKV_API_ETCD_ELECTION_H
+
+#include "api/etcd/span.h"
+
+struct call;
+
+/* In call->arena. The caller fills in what the request has, and finds the answer here. */
+struct election {
+    struct etcd_bytes name, key, value;
+    int64_t revision; /* At which the key was created */
+    int64_t lease;
+    struct etcd_kv leader; /* The answer of ELECTION_LEADER and ELECTION_OBSERVE */
+
+    /* For election.c */
+    enum election_verb {
+        ELECTION_LOCK,     /* name, lease -> key */
+        ELECTION_UNLOCK,   /* key */
+        ELECTION_CAMPAIGN, /* name, lease, value -> key, revision, lease */
+        ELECTION_PROCLAIM, /* key, revision, lease, value */
+        ELECTION_RESIGN,   /* key, revision */
+        ELECTION_LEADER,   /* name -> leader */
+        ELECTION_OBSERVE,  /* The same. After each answer, the call can be run again for the next */
+    } verb;
+    bool entered; /* The candidate's key was put or found */
+    struct span candidates;
+    struct etcd_compare compare;
+    struct etcd_op op;
+    struct etcd_txn txn;
+};
+
+/* Begins the work, and sets call->election. */
+void etcd_call_election(struct call *call, enum election_verb verb, struct election *election);
+
+#endif
