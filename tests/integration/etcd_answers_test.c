@@ -86,7 +86,7 @@ static const struct call calls[] = {
     {"kv/deleterange", "{'key': <x>, 'range_end': <a>}"},
     {"kv/deleterange", "{}"},
     {"kv/range", "{'key': <b>}"},
-    {"lease/grant", "{'TTL': 1, 'ID': 77}"},
+    {"lease/grant", "{'TTL': 100, 'ID': 77}"},
     {"lease/grant", "{'TTL': '200', 'ID': 9007199254740993}"},
     {"lease/grant", "{'TTL': 200, 'ID': '9007199254740993'}"},
     {"lease/grant", "{'TTL': '99999999999'}"},

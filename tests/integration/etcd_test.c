@@ -18,7 +18,7 @@ static void a_lease_ends_with_its_keys(void **state)
     const char *node = cluster_address(cluster, 0);
     char *text;
     (void)state;
-    assert_true(gateway_says(node, "/v3alpha/lease/grant", "{'TTL': 2, 'ID': 7}", 200));
+    assert_true(gateway_says(node, "/v3alpha/lease/grant", "{'TTL': 1, 'ID': 7}", 200));
     assert_true(gateway_says(node, "/v3beta/kv/put", "{'key': <a>, 'lease': 7}", 200));
     text = gateway_text(node, "/v3/lease/timetolive", "{'ID': 7, 'keys': true}", "keys", NULL);
     assert_string_equal(text, "YQ=="); /* The first one */
