@@ -350,6 +350,7 @@ static void exchange(struct load *load, uint64_t until_ns)
     struct pollfd polled[NODES_MAX * CONNECTIONS_MAX];
     struct timespec wait = {0};
     size_t n_each = load->options.connections, n = load->n_nodes * n_each;
+    const struct call *idle_before = load->idle;
 
     send_waiting(load);
     for (size_t i = 0; i < n; i++) {
@@ -365,6 +366,10 @@ static void exchange(struct load *load, uint64_t until_ns)
     uint64_t now = clock_now_ns();
     if (load->waiting != NULL && until_ns > now + REST_NS / 10) {
         until_ns = now + REST_NS / 10;
+    }
+    /* Answers that came just now have freed calls. */
+    if (load->idle != idle_before) {
+        until_ns = now;
     }
     if (until_ns > now + POLL_NS_MAX) {
         until_ns = now + POLL_NS_MAX;

@@ -20,6 +20,7 @@
 
 #define WINDOW_BYTES  (16 << 20)
 #define RECEIVE_BYTES 65536
+#define SEND_BYTES    32768
 
 struct h2_client {
     int fd;
@@ -28,8 +29,10 @@ struct h2_client {
     char address[H2_ADDRESS_BYTES];
     struct h2_request *first; /* Unfinished requests */
     size_t n_under_way;
-    const uint8_t *unsent; /* Owned by libnghttp2; valid until it is asked for more */
+    const uint8_t *frame; /* Owned by libnghttp2; valid until it is asked for more */
+    size_t frame_bytes;
     size_t unsent_bytes;
+    uint8_t unsent[SEND_BYTES];
 };
 
 int h2_address_parse(const char *url, char ret_address[H2_ADDRESS_BYTES])
@@ -319,23 +322,41 @@ static bool receive(struct h2_client *client)
     }
 }
 
-static bool transmit(struct h2_client *client)
+/* A call of the kernel for each frame would cost more than all else in a small request. */
+static bool frames_gather(struct h2_client *client)
 {
-    for (;;) {
-        if (client->unsent_bytes == 0) {
-            ssize_t n = nghttp2_session_mem_send(client->session, &client->unsent);
+    while (client->unsent_bytes < SEND_BYTES) {
+        if (client->frame_bytes == 0) {
+            ssize_t n = nghttp2_session_mem_send(client->session, &client->frame);
             if (n <= 0) {
                 return n == 0;
             }
-            client->unsent_bytes = (size_t)n;
+            client->frame_bytes = (size_t)n;
+        }
+        size_t room = SEND_BYTES - client->unsent_bytes;
+        size_t part = client->frame_bytes < room ? client->frame_bytes : room;
+        memcpy(client->unsent + client->unsent_bytes, client->frame, part);
+        client->unsent_bytes += part;
+        client->frame += part;
+        client->frame_bytes -= part;
+    }
+    return true;
+}
+
+static bool transmit(struct h2_client *client)
+{
+    while (frames_gather(client)) {
+        if (client->unsent_bytes == 0) {
+            return true;
         }
         ssize_t sent = send(client->fd, client->unsent, client->unsent_bytes, MSG_NOSIGNAL);
         if (sent < 0) {
             return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
         }
-        client->unsent += sent;
         client->unsent_bytes -= (size_t)sent;
+        memmove(client->unsent, client->unsent + sent, client->unsent_bytes);
     }
+    return false;
 }
 
 bool h2_client_work(struct h2_client *client)
