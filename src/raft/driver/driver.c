@@ -331,6 +331,7 @@ static void begin_term(struct driver *driver)
 static void role_changed(struct driver *driver)
 {
     driver->barrier_due = false;
+    driver_gather_forget(driver);
     if (driver->raft.state == RAFT_LEADER) {
         begin_term(driver);
         if (driver->failed) {
@@ -341,7 +342,6 @@ static void role_changed(struct driver *driver)
             driver->peers[i].offered_ms = 0;
             driver->peers[i].too_far_behind = false;
             driver->peers[i].snapshot_due = false;
-            driver->peers[i].hurry = 0;
         }
     } else {
         driver->promoting = 0;
@@ -374,8 +374,10 @@ static void arm_timer(struct driver *driver)
 {
     uint64_t now = driver->callbacks->now_ms(driver->context);
     uint64_t at = next_timeout(driver);
+    uint64_t gathered_at = driver_gather_due_ms(driver);
+    at = gathered_at < at ? gathered_at : at;
     at = at <= now ? now + 1 : at;
-    if (driver->timer_ms > now && driver->timer_ms <= at) {
+    if (driver->timer_ms != 0 && driver->timer_ms <= at) {
         return; /* The timer fires earlier, and is then set again */
     }
     driver->timer_ms = at;
@@ -420,6 +422,9 @@ int driver_step(struct driver *driver, struct raft_event *event)
         driver->callbacks->state_changed(driver->context);
     }
     if ((update.flags & (RAFT_UPDATE_COMMIT_INDEX)) != 0) {
+        if (driver_is_leader(driver)) {
+            driver_gather_committed(driver);
+        }
         driver_commit(driver);
     }
     if (driver->failed) {
@@ -474,6 +479,7 @@ void driver_timeout(struct driver *driver)
     if (driver->raft.state == RAFT_FOLLOWER) {
         hold_back(driver, now);
     }
+    driver_gather_timeout(driver);
     if (now >= next_timeout(driver)) {
         driver->last_timeout_ms = now;
         struct raft_event event = {.type = RAFT_TIMEOUT};

@@ -9,6 +9,7 @@
  *   start.c            start and stop
  *   receive.c          messages, before the step
  *   send.c             messages to peers
+ *   gather.c           messages that can wait for more
  *   commit.c           committed entries
  *   snapshot.c         truncation of the log
  *   read_index.c       linearizable reads
@@ -92,6 +93,17 @@ enum driver_fitness {
     DRIVER_FITNESS_N
 };
 
+/* What a leader holds back for a peer. Only gather.c writes it. */
+struct driver_gathered {
+    struct raft_append_entries append; /* Not sent yet, if it has entries */
+    bool can_wait;                     /* The last commit did without this peer */
+    uint64_t sent_ms;                  /* When it was last sent entries */
+    uint64_t hurried_until_ms;         /* See driver_hurry */
+    raft_index commit_told;            /* By the last message, which may still be held */
+    uint64_t announce_ms;              /* When it is to learn of a later commit; 0: never */
+    raft_index commit_due; /* It learns of this commit once it has stored the entry; 0: none */
+};
+
 struct driver_peer {
     raft_id id;
     enum driver_fitness fitness;
@@ -106,8 +118,7 @@ struct driver_peer {
     uint64_t heard_ms;    /* When the peer's last message came; 0: never */
     uint64_t followed_ms; /* When the peer last answered this node as its leader; 0: never */
     bool too_far_behind;
-    /* The peer is to learn at once that this entry is committed; 0: none. See driver_hurry */
-    raft_index hurry;
+    struct driver_gathered gathered;
     /* Last entry sent at a limited rate; the next ones wait until it is confirmed. See send.c */
     raft_index paced_upto;
     uint64_t paced_ms;
@@ -245,7 +256,7 @@ int driver_configuration_applied(const struct driver *driver, raft_index index,
                                  raft_index *ret_configuration_index);
 const struct raft_server *driver_server_find(const struct driver *driver, raft_id id);
 /* For a leader that has applied this entry: tells the peer that it is committed as soon as the peer
- * has stored it. Otherwise the peer learns that with the next entry or heartbeat. */
+ * has stored it. Otherwise the peer learns that with the next entry, or some milliseconds later. */
 void driver_hurry(struct driver *driver, raft_id id, raft_index index);
 /* Whether this peer has sent a message within the last election timeout. True for this node
  * itself. */
@@ -271,6 +282,7 @@ __attribute__((format(printf, 2, 3))) void driver_fail(struct driver *driver, co
                                                        ...);
 struct driver_peer *driver_peer(struct driver *driver, raft_id id);
 void driver_send(struct driver *driver, const struct raft_message *message);
+void driver_send_entries(struct driver *driver, const struct raft_message *message);
 void driver_send_plain(struct driver *driver, const struct raft_message *message);
 /* Sends a message that is not Raft's own to a server of the configuration. Its entries' payloads lie in
  * `payload`, from raft_malloc, which this function takes over. 0, or a RAFT_ code: it is lost, for
@@ -279,6 +291,15 @@ int driver_post(struct driver *driver, struct raft_message *message, void *paylo
 /* A peer has answered an AppendEntries. */
 void driver_answered(struct driver *driver, raft_id id,
                      const struct raft_append_entries_result *result);
+/* Sends the core's AppendEntries, now or together with later ones. */
+void driver_gather(struct driver *driver, const struct raft_message *message);
+/* A leader's commit index has moved; a peer has answered; the role has changed. */
+void driver_gather_committed(struct driver *driver);
+void driver_gather_answered(struct driver *driver, struct driver_peer *peer);
+void driver_gather_forget(struct driver *driver);
+/* When driver_gather_timeout has something to send; UINT64_MAX: never. */
+uint64_t driver_gather_due_ms(const struct driver *driver);
+void driver_gather_timeout(struct driver *driver);
 void driver_commit(struct driver *driver);
 bool driver_read_result(struct driver *driver, const struct raft_message *message);
 void driver_reads_serve(struct driver *driver);

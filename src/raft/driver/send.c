@@ -431,7 +431,7 @@ static void send_entries(struct driver *driver, struct driver_peer *peer,
     *ret_bytes = bytes;
 }
 
-static void send_append_entries(struct driver *driver, const struct raft_message *message)
+void driver_send_entries(struct driver *driver, const struct raft_message *message)
 {
     struct driver_peer *peer = driver_peer(driver, message->server_id);
     if (peer == NULL) {
@@ -455,41 +455,6 @@ static void send_append_entries(struct driver *driver, const struct raft_message
     peer->paced_ms = driver->callbacks->now_ms(driver->context);
 }
 
-/* The message must not name a later commit than its previous entry: the receiver's core would go back
- * to that entry. */
-static void hurry_check(struct driver *driver, struct driver_peer *peer)
-{
-    const struct raft_server *server = driver_server_find(driver, peer->id);
-    raft_index match = 0;
-    if (peer->hurry == 0 || server == NULL || !driver_is_leader(driver) ||
-        raft_match_index(&driver->raft, peer->id, &match) != 0 || match < peer->hurry ||
-        !log_cache_has(&driver->log, match)) {
-        return;
-    }
-    raft_index commit = driver->raft.commit_index;
-    struct raft_message message = {
-        .type = RAFT_APPEND_ENTRIES,
-        .server_id = peer->id,
-        .server_address = server->address,
-        .append_entries = {.term = driver->raft.current_term,
-                           .prev_log_index = match,
-                           .prev_log_term = log_cache_at(&driver->log, match)->term,
-                           .leader_commit = commit < match ? commit : match}};
-    peer->hurry = 0;
-    driver_send_plain(driver, &message);
-}
-
-void driver_hurry(struct driver *driver, raft_id id, raft_index index)
-{
-    struct driver_peer *peer = id != driver->raft.id && driver_server_find(driver, id) != NULL
-                                   ? driver_peer(driver, id)
-                                   : NULL;
-    if (peer != NULL && index > peer->hurry) {
-        peer->hurry = index;
-        hurry_check(driver, peer);
-    }
-}
-
 /* Offers a snapshot only if the peer has just said where its log ends, and no entry here continues
  * it. The core does not ask first, and the peer may have received the state a moment ago. The core
  * also ignores the answers if its own snapshot has changed since. Its heartbeats make the peer
@@ -506,7 +471,7 @@ void driver_answered(struct driver *driver, raft_id id,
     if (result->rejected == 0) {
         peer->snapshot_due = false;
     }
-    hurry_check(driver, peer);
+    driver_gather_answered(driver, peer);
     if (!peer->snapshot_due) {
         return;
     }
@@ -523,7 +488,7 @@ void driver_answered(struct driver *driver, raft_id id,
                                    .server_address = server->address,
                                    .append_entries = {.term = driver->raft.current_term,
                                                       .leader_commit = driver->raft.commit_index}};
-    send_append_entries(driver, &message);
+    driver_send_entries(driver, &message);
 }
 
 /* Corrects the answer to a pre-vote. The core answers in the requested term, even if it refuses
@@ -544,7 +509,7 @@ void driver_send(struct driver *driver, const struct raft_message *message)
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
         driver->last_append_ms = driver->callbacks->now_ms(driver->context);
-        send_append_entries(driver, message);
+        driver_gather(driver, message);
         break;
     case RAFT_INSTALL_SNAPSHOT:
         if (driver_peer(driver, message->server_id) != NULL) {
