@@ -116,57 +116,113 @@ size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_
 
 /* ---- Sorting ---- */
 
-/* Most keys differ in the first bytes after those that all share. */
+/* A radix sort, by PART_BYTES of the keys at a time. It is stable, so that the changes of one key need
+ * no comparison. */
+#define PART_BYTES    7
+#define PART_GOES_ON  (PART_BYTES + 1)
+#define INSERTION_MAX 48
+
 struct sorted {
-    uint64_t bytes;
+    uint64_t part; /* Bytes of the key, filled up with zeros; then their number, or PART_GOES_ON */
     uint32_t row;
+    bool is_first; /* Of its key */
 };
 
-static int compare(const void *a, const void *b, void *context)
+static uint64_t part_of(const struct rows *rows, const struct row *row, size_t at)
 {
-    const struct rows *rows = context;
-    const struct sorted *x = a;
-    const struct sorted *y = b;
-    if (x->bytes != y->bytes) {
-        return x->bytes < y->bytes ? -1 : 1;
+    size_t left = row->key_len - at;
+    uint64_t bytes = 0;
+    memcpy(&bytes, rows->keys + row->key + at, left < PART_BYTES ? left : PART_BYTES);
+    return be64toh(bytes) | (left < PART_GOES_ON ? left : PART_GOES_ON);
+}
+
+static void parts_insert(struct sorted *sorted, size_t n)
+{
+    for (size_t i = 1; i < n; i++) {
+        struct sorted next = sorted[i];
+        size_t k = i;
+        for (; k > 0 && sorted[k - 1].part > next.part; k--) {
+            sorted[k] = sorted[k - 1];
+        }
+        sorted[k] = next;
     }
-    struct tree_row left;
-    struct tree_row right;
-    rows_get(rows, x->row, &left);
-    rows_get(rows, y->row, &right);
-    int order = tree_compare(&left, right.key, right.key_len, right.revision);
-    return order != 0 ? order : x->row > y->row ? -1 : 1;
+}
+
+/* `differing`: the bits that are not the same in all parts. */
+static void parts_distribute(struct sorted *sorted, struct sorted *spare, size_t n,
+                             uint64_t differing)
+{
+    struct sorted *from = sorted;
+    for (unsigned shift = 0; shift < 64; shift += 8) {
+        if ((uint8_t)(differing >> shift) == 0) {
+            continue;
+        }
+        struct sorted *to = from == sorted ? spare : sorted;
+        uint32_t places[UINT8_MAX + 2] = {0};
+        for (size_t i = 0; i < n; i++) {
+            places[(uint8_t)(from[i].part >> shift) + 1]++;
+        }
+        for (size_t byte = 0; byte < UINT8_MAX; byte++) {
+            places[byte + 1] += places[byte];
+        }
+        for (size_t i = 0; i < n; i++) {
+            to[places[(uint8_t)(from[i].part >> shift)]++] = from[i];
+        }
+        from = to;
+    }
+    if (from != sorted) {
+        memcpy(sorted, from, n * sizeof(*sorted));
+    }
+}
+
+/* Sorts rows whose keys share the first `at` bytes. The length of keys bounds the recursion. */
+static void keys_sort(const struct rows *rows, struct sorted *sorted, struct sorted *spare,
+                      size_t n, size_t at)
+{
+    uint64_t differing = 0;
+    for (size_t i = 0; i < n; i++) {
+        sorted[i].part = part_of(rows, &rows->rows[sorted[i].row], at);
+        differing |= sorted[i].part ^ sorted[0].part;
+    }
+    if (n <= INSERTION_MAX) {
+        parts_insert(sorted, n);
+    } else {
+        parts_distribute(sorted, spare, n, differing);
+    }
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        while (end < n && sorted[end].part == sorted[first].part) {
+            end++;
+        }
+        if (end - first > 1 && (uint8_t)sorted[first].part == PART_GOES_ON) {
+            keys_sort(rows, sorted + first, spare, end - first, at + PART_BYTES);
+        } else {
+            sorted[first].is_first = true;
+        }
+    }
 }
 
 uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys)
 {
-    struct sorted *sorted = malloc((rows->n + 1) * sizeof(*sorted));
-    uint32_t *order = malloc((rows->n + 1) * sizeof(*order));
+    const size_t n = rows->n;
+    struct sorted *sorted = malloc((2 * n + 1) * sizeof(*sorted));
+    uint32_t *order = malloc((n + 1) * sizeof(*order));
     if (sorted == NULL || order == NULL) {
         free(sorted);
         free(order);
         return NULL;
     }
-    for (size_t i = 0; i < rows->n; i++) {
-        const struct row *row = &rows->rows[i];
-        size_t left = row->key_len - rows->common;
-        uint64_t bytes = 0;
-        memcpy(&bytes, rows->keys + row->key + rows->common,
-               left < sizeof(bytes) ? left : sizeof(bytes));
-        sorted[i] = (struct sorted){.bytes = be64toh(bytes), .row = (uint32_t)i};
+    for (size_t i = 0; i < n; i++) {
+        sorted[i] = (struct sorted){.row = (uint32_t)(n - 1 - i)}; /* The newest first */
     }
-    if (rows->n > 0) {
-        qsort_r(sorted, rows->n, sizeof(*sorted), compare, (void *)(uintptr_t)rows);
-    }
+    keys_sort(rows, sorted, sorted + n, n, rows->common);
     *ret_n = *ret_n_keys = 0;
-    for (size_t i = 0; i < rows->n; i++) {
-        const struct row *row = &rows->rows[sorted[i].row];
-        bool is_new = i == 0 || sorted[i].bytes != sorted[i - 1].bytes ||
-                      !has_key(rows, sorted[i - 1].row, rows->keys + row->key, row->key_len);
-        if (is_new || row->revision != rows->rows[sorted[i - 1].row].revision) {
-            *ret_n_keys += is_new;
+    uint64_t revision = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (sorted[i].is_first || rows->rows[sorted[i].row].revision != revision) {
+            *ret_n_keys += sorted[i].is_first;
             order[(*ret_n)++] = sorted[i].row;
         }
+        revision = rows->rows[sorted[i].row].revision;
     }
     free(sorted);
     return order;
