@@ -70,18 +70,20 @@ struct current {
     struct tiers_claims claims; /* Zeros: none */
 };
 
-/* After a miss in hot, the last change of the key is durable. So a snapshot that begins now has
- * it. */
+/* After a miss in hot, the last change of the key is durable. So the newest snapshot has it. The
+ * look-ups of a group share the snapshot, and neighbouring keys their way down the tree. */
 static int current_from_warm(struct tiers *tiers, enum tiers_space space, const void *key,
                              size_t key_len, struct current *ret_current)
 {
-    int error = warm_read_begin(tiers->apply_read);
+    int error = warm_read_refresh(tiers->apply_read);
     if (error) {
         return error;
     }
     struct warm_item item;
-    error = warm_get(tiers->apply_read, space, key, key_len, &item);
-    warm_read_end(tiers->apply_read);
+    error = warm_get_near(tiers->apply_read, space, key, key_len, &item);
+    if (!tiers->apply_group) {
+        warm_read_rest(tiers->apply_read);
+    }
     if (error == 0) {
         *ret_current = (struct current){
             .exists = true, .digest = item.digest, .meta = item.meta, .claims = item.claims};
@@ -193,6 +195,7 @@ void tiers_apply_end(struct tiers *tiers)
 {
     assert(tiers->apply_group);
     tiers->apply_group = false;
+    warm_read_rest(tiers->apply_read);
     bool closed = false;
     if (tiers->apply_error == 0) {
         pthread_mutex_lock(&tiers->position_mutex);
@@ -226,11 +229,13 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
         return TIERS_INVALID;
     }
     uint64_t hash = record_key_hash(space, key, key_len);
-    heat_prefetch(tiers->heat, hash);
     dirty_prefetch(tiers->dirty, hash);
     struct current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
     if (error == 0) {
+        if (old.exists) {
+            heat_prefetch(tiers->heat, hash);
+        }
         if (counts && old.exists) {
             meta.create_revision = old.meta.create_revision;
             meta.version = old.meta.version + 1;

@@ -302,7 +302,11 @@ void hot_prefetch(struct hot *hot, const uint64_t *hashes, size_t n)
 {
     assert(n <= TIERS_PREFETCH_MAX);
     for (size_t i = 0; i < n; i++) {
-        hot_table_prefetch_bucket(&hot_shard_of(hot, hashes[i])->table, hashes[i]);
+        struct hot_shard *shard = hot_shard_of(hot, hashes[i]);
+        hot_table_prefetch_bucket(&shard->table, hashes[i]);
+        prefetch_line(&shard->lock);
+        prefetch_line(&shard->bytes);
+        prefetch_line(hot_ticket_of(shard, hashes[i]));
     }
     for (size_t i = 0; i < n; i++) {
         hot_table_prefetch_entry(&hot_shard_of(hot, hashes[i])->table, hashes[i]);

@@ -28,15 +28,11 @@ struct flushed {
     uint64_t bytes; /* Of keys and values */
 };
 
-static int record_flush(struct warm_write *write, const struct tiers_record *record,
-                        struct flushed *flushed)
+static int record_flush(struct warm_write *write, const struct tiers_record *record)
 {
-    flushed->keys++;
-    flushed->bytes += record->key_len;
     if (record->tombstone) {
         return warm_delete(write, record->space, tiers_record_key(record), record->key_len);
     }
-    flushed->bytes += record->value_len;
     return warm_put_record(write, record);
 }
 
@@ -62,10 +58,22 @@ static int generation_flush(struct warm_write *write, struct dirty_generation *g
 {
     int error = 0;
     dirty_sort(generation);
-    for (size_t i = 0; i < generation->n && error == 0; i++) {
-        record_prefetch(generation, i + 2 * PREFETCH_DISTANCE);
-        record_prefetch_rest(generation, i + PREFETCH_DISTANCE);
-        error = record_flush(write, generation->records[i], flushed);
+    const struct tiers_record *const *records = generation->records;
+    for (size_t i = 0, run_at = 0; i < generation->n && error == 0;) {
+        size_t n = 0;
+        if (i == run_at && generation->n - i >= WARM_RUN_MIN) {
+            error = warm_put_run(write, records + i, generation->n - i, &n);
+            run_at += n > 0 ? n : WARM_RUN_MIN;
+        } else {
+            record_prefetch(generation, i + 2 * PREFETCH_DISTANCE);
+            record_prefetch_rest(generation, i + PREFETCH_DISTANCE);
+            error = record_flush(write, records[i]);
+            n = 1;
+        }
+        flushed->keys += n;
+        for (size_t end = i + n; i < end; i++) {
+            flushed->bytes += records[i]->key_len + records[i]->value_len;
+        }
     }
     return error;
 }

@@ -1,5 +1,5 @@
-/* Items that were taken out of the warm tier's tree, and putting them back. For warm/repack.c.
- * Mover thread, within its write transaction.
+/* Puts neighbouring items into the warm tier's tree so that its pages are full: new ones, or those
+ * that warm/repack.c has taken out. Mover thread, within its write transaction.
  */
 #ifndef TIERS_WARM_PAGE_FILL_H
 #define TIERS_WARM_PAGE_FILL_H

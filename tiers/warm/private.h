@@ -34,6 +34,7 @@ struct warm {
     uint64_t page_bytes;
     uint64_t map_bytes;
     uint64_t write_memory_bytes; /* See warm_write_memory_set */
+    _Atomic uint64_t commits;    /* See warm_read_refresh */
     /* The mutex guards the following fields. They describe the last committed transaction. */
     pthread_mutex_t mutex;
     struct tiers_position position;

@@ -11,6 +11,7 @@
 #include "warm/item.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -26,6 +27,7 @@ struct warm_read {
     bool cursor_fresh[WARM_SPACES]; /* Renewed for the current snapshot */
     const void *at[WARM_SPACES];    /* Last key from warm_next, in the map; NULL: none */
     bool begun;
+    uint64_t commits; /* That warm_read_refresh knows the snapshot to have */
 };
 
 int warm_read_open(struct warm *warm, struct warm_read **ret_read)
@@ -71,6 +73,24 @@ void warm_read_end(struct warm_read *read)
     assert(read->begun);
     mdb_txn_reset(read->txn);
     read->begun = false;
+}
+
+int warm_read_refresh(struct warm_read *read)
+{
+    uint64_t commits = atomic_load(&read->warm->commits);
+    if (read->begun && commits == read->commits) {
+        return 0;
+    }
+    warm_read_rest(read);
+    read->commits = commits;
+    return warm_read_begin(read);
+}
+
+void warm_read_rest(struct warm_read *read)
+{
+    if (read->begun) {
+        warm_read_end(read);
+    }
 }
 
 int warm_get(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,

@@ -88,6 +88,10 @@ void warm_read_close(struct warm_read *read);
  * end it soon. */
 int warm_read_begin(struct warm_read *read);
 void warm_read_end(struct warm_read *read);
+/* Begins a snapshot, unless the open one has every commit that has returned. warm_read_rest ends it,
+ * if there is one. */
+int warm_read_refresh(struct warm_read *read);
+void warm_read_rest(struct warm_read *read);
 /* Call it between begin and end. 0, TIERS_NOT_FOUND, TIERS_CORRUPT, TIERS_IO. */
 int warm_get(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
              struct warm_item *ret_item);
@@ -133,6 +137,12 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
              const struct warm_item *item);
 /* Puts an inline item with the content of the record, which is no tombstone. */
 int warm_put_record(struct warm_write *write, const struct tiers_record *record);
+/* Puts the first of these records if they are a run: new keys without an old one between them. One by
+ * one they would leave their pages half empty. The records are in key order, and at least WARM_RUN_MIN.
+ * *ret_n: how many were put; may be 0. */
+#define WARM_RUN_MIN 64
+int warm_put_run(struct warm_write *write, const struct tiers_record *const *records, size_t n,
+                 size_t *ret_n);
 /* Deleting an absent key is no error. */
 int warm_delete(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len);
 /* An encoded item of the tree. */

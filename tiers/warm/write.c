@@ -9,13 +9,16 @@
 #include "warm/private.h"
 
 #include "base/file.h"
+#include "base/prefetch.h"
 #include "base/record.h"
 #include "warm/item.h"
+#include "warm/page_fill.h"
 #include "warm/scrub.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +27,9 @@
 
 /* With less free space than this, a file system may refuse a transaction. */
 #define DISK_FREE_BYTES_MIN (64u << 20)
+/* A run is copied before it is put. This much stays in the processor's cache. */
+#define RUN_BYTES_MAX         (128u << 10)
+#define RUN_PREFETCH_DISTANCE 4
 
 uint64_t warm_disk_free_bytes(const struct warm *warm)
 {
@@ -122,6 +128,7 @@ int warm_write_commit(struct warm_write *write)
         warm->next_segment = write->next_segment;
         warm->format = write->format;
         pthread_mutex_unlock(&warm->mutex);
+        atomic_fetch_add(&warm->commits, 1);
         if (warm->scrub != NULL) {
             warm_scrub_adjust(warm->scrub, write->passed_digests);
         }
@@ -268,7 +275,7 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
     return error;
 }
 
-int warm_put_record(struct warm_write *write, const struct tiers_record *record)
+static struct warm_item item_of(const struct tiers_record *record)
 {
     struct warm_item item = {.meta = *tiers_record_meta(record),
                              .digest = tiers_record_digest(record),
@@ -277,7 +284,63 @@ int warm_put_record(struct warm_write *write, const struct tiers_record *record)
     if (record->has_claims) {
         item.claims = *tiers_record_claims(record);
     }
+    return item;
+}
+
+int warm_put_record(struct warm_write *write, const struct tiers_record *record)
+{
+    const struct warm_item item = item_of(record);
     return warm_put(write, record->space, tiers_record_key(record), record->key_len, &item);
+}
+
+/* Whether the record is a plain, small item of the space that comes before the key `end`. */
+static bool run_takes(const struct warm_write *write, enum tiers_space space,
+                      const struct tiers_record *record, const MDB_val *end)
+{
+    MDB_val key = warm_val(tiers_record_key(record), record->key_len);
+    return record->space == space && !record->tombstone && !record->has_claims &&
+           record->key_len + record->value_len <= write->warm->page_bytes / 4 &&
+           mdb_cmp(write->txn, write->warm->spaces[space], &key, end) < 0;
+}
+
+int warm_put_run(struct warm_write *write, const struct tiers_record *const *records, size_t n,
+                 size_t *ret_n)
+{
+    assert(n >= WARM_RUN_MIN);
+    enum tiers_space space = records[0]->space;
+    MDB_cursor *cursor = NULL;
+    int error = warm_write_cursor(write, space, &cursor);
+    if (error) {
+        return error;
+    }
+    MDB_val key = warm_val(tiers_record_key(records[0]), records[0]->key_len);
+    MDB_val end = key;
+    MDB_val data;
+    int rc = mdb_cursor_get(cursor, &end, &data, MDB_SET_RANGE);
+    if (rc != 0 || !run_takes(write, space, records[WARM_RUN_MIN - 1], &end)) {
+        *ret_n = 0; /* Behind all keys, warm_put fills the pages itself */
+        return rc == MDB_NOTFOUND ? 0 : warm_error(rc);
+    }
+    struct warm_page_fill fill = {0};
+    size_t i = 0;
+    for (; i < n && fill.used < RUN_BYTES_MAX && run_takes(write, space, records[i], &end); i++) {
+        if (i + RUN_PREFETCH_DISTANCE < n) { /* Neighbours are mostly of one size */
+            prefetch_bytes(records[i + RUN_PREFETCH_DISTANCE], records[i]->charge);
+        }
+        const struct warm_item item = item_of(records[i]);
+        key = warm_val(tiers_record_key(records[i]), records[i]->key_len);
+        unsigned char *place = warm_page_fill_add(&fill, &key, warm_item_size(&item));
+        if (place == NULL) {
+            error = TIERS_NO_MEMORY;
+            break;
+        }
+        warm_item_encode(&item, &key, place);
+        digest_follow(write, space, key.mv_data, key.mv_size, 0, item.digest);
+    }
+    error = error == 0 ? warm_page_fill_put(write, cursor, &fill, &key) : error;
+    warm_page_fill_free(&fill);
+    *ret_n = i;
+    return error;
 }
 
 int warm_delete(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len)

@@ -1,0 +1,119 @@
+/* Runs of new keys between old ones; a snapshot that is kept while others write. */
+#include "lib/test.h"
+
+#include "base/record.h"
+#include "lib/random.h"
+#include "unit/tiers/warm/fixture.h"
+
+#include <stdio.h>
+
+#define KEYS      4000
+#define KEY_BYTES 6
+
+static const struct tiers_record *record_numbered(unsigned number, size_t value_len)
+{
+    char key[16], value[5000];
+    snprintf(key, sizeof(key), "k%05u", number);
+    memset(value, (int)number, value_len);
+    return record_new(TIERS_SPACE_USER, key, KEY_BYTES, value, value_len, &some_meta, NULL);
+}
+
+/* Returns how many went in runs. */
+static size_t records_put(struct warm_write *write, const struct tiers_record **records)
+{
+    size_t in_runs = 0;
+    for (size_t i = 0; i < KEYS;) {
+        size_t n = 0;
+        if (KEYS - i >= WARM_RUN_MIN) {
+            assert_int_equal(warm_put_run(write, records + i, KEYS - i, &n), 0);
+        }
+        if (n == 0) {
+            assert_int_equal(warm_put_record(write, records[i++]), 0);
+        }
+        i += n;
+        in_runs += n;
+    }
+    assert_int_equal(warm_write_commit(write), 0);
+    return in_runs;
+}
+
+/* The tree has these records, and then the key "z". Releases them. */
+static void records_expect(struct fixture *f, const struct tiers_record **records)
+{
+    struct warm_read *read = NULL;
+    struct warm_item item;
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    for (size_t i = 0; i < KEYS; i++) {
+        assert_int_equal(
+            warm_get(read, TIERS_SPACE_USER, tiers_record_key(records[i]), KEY_BYTES, &item), 0);
+        assert_int_equal(item.digest, tiers_record_digest(records[i]));
+        assert_int_equal(item.value_len, records[i]->value_len);
+        assert_memory_equal(item.value, tiers_record_value(records[i]), item.value_len);
+        tiers_record_release(records[i]);
+    }
+    assert_int_equal(warm_get(read, TIERS_SPACE_USER, "z", 1, &item), 0);
+    assert_int_equal(usage(f).keys, KEYS + 1);
+    warm_read_close(read);
+}
+
+static void a_run_before_another_key_fills_its_pages(void **state)
+{
+    struct fixture *f = *state;
+    const struct tiers_record *records[KEYS];
+    struct warm_write *write = begin(f);
+    put(write, "z", "behind all");
+    for (unsigned i = 0; i < KEYS; i++) {
+        records[i] = record_numbered(i, 256);
+    }
+    records_put(write, records);
+    assert_in_range(usage(f).used_bytes / KEYS, 256, 380);
+    records_expect(f, records);
+}
+
+static void old_keys_and_large_values_end_a_run(void **state)
+{
+    struct fixture *f = *state;
+    struct random random = random_new();
+    const struct tiers_record *records[KEYS];
+    struct warm_write *write = begin(f);
+    put(write, "z", "behind all");
+    for (unsigned i = 0; i < KEYS; i++) {
+        records[i] = record_numbered(i, random_below(&random, i % 300 == 0 ? 5000 : 1000));
+        if (random_below(&random, 200) == 0) {
+            const struct tiers_record *old = record_numbered(i, random_below(&random, 5000));
+            assert_int_equal(warm_put_record(write, old), 0);
+            tiers_record_release(old);
+        }
+    }
+    assert_in_range(records_put(write, records), KEYS / 2, KEYS);
+    records_expect(f, records);
+}
+
+static void a_refreshed_snapshot_has_the_last_commit(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_read *read = NULL;
+    struct warm_item item;
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    assert_int_equal(warm_read_refresh(read), 0);
+    assert_int_equal(warm_get_near(read, TIERS_SPACE_USER, "a", 1, &item), TIERS_NOT_FOUND);
+    struct warm_write *write = begin(f);
+    put(write, "a", "1");
+    assert_int_equal(warm_write_commit(write), 0);
+    assert_int_equal(warm_read_refresh(read), 0);
+    assert_int_equal(warm_get_near(read, TIERS_SPACE_USER, "a", 1, &item), 0);
+    warm_read_close(read);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_run_before_another_key_fills_its_pages, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(old_keys_and_large_values_end_a_run, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_refreshed_snapshot_has_the_last_commit, set_up,
+                                        tear_down),
+    };
+    return cmocka_run_group_tests_name("warm write", tests, NULL, NULL);
+}
