@@ -44,19 +44,18 @@
 
 #define ERROR_TEXT_BYTES 512
 
-/* Read by jemalloc before main. The budget of the hot tier is a promise about
- * resident memory, so freed pages go back after a second and by a thread of
- * jemalloc's own, not when the next allocation happens to come; few arenas,
- * because records are allocated on one thread and freed on another, and each
- * arena holds on to pages of its own. A request takes 4 and 10 KiB for libh2o's
- * buffers, of which a thread otherwise caches 20: with hundreds of requests
- * under way all others would be made of pages and given back. Huge pages, where
- * the kernel leaves that to programs: memory that comes and goes with each log
- * entry and flush is then faulted in by 2 MiB, and a look-up in a large hot
- * tier misses fewer translations. */
+/* Read by jemalloc before main.
+ *
+ * - The budget of the hot tier is a promise about resident memory. So a thread of jemalloc's own gives
+ *   freed pages back after a second.
+ * - Few arenas: records are allocated on one thread and freed on another, and each arena keeps pages.
+ * - libh2o takes 4 KiB for each request. A thread would cache only 20 of those, and hundreds of
+ *   requests are under way.
+ * - Huge pages, where the kernel leaves that to programs: a look-up in a large hot tier misses fewer
+ *   translations. */
 extern const char *malloc_conf;
 const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
-                          "tcache_nslots_small_min:200,thp:always";
+                          "tcache_nslots_small_min:512,tcache_nslots_small_max:512,thp:always";
 
 struct node {
     struct config config;

@@ -33,6 +33,17 @@ static void cut_payload(h2o_http2_stream_t *stream, size_t bytes_max,
     }
 }
 
+/* A body that comes in one frame takes only its size. The library would give it 8 KiB. Buffers of this
+ * prototype are not kept for later, so that all threads can share it. */
+static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *frame)
+{
+    static h2o_buffer_prototype_t fitting = {._initial_buf = {.capacity = 1}};
+
+    if (stream->_req_body->bytes == NULL && (frame->flags & H2O_HTTP2_FRAME_FLAG_END_STREAM) != 0) {
+        h2o_buffer_init(&stream->_req_body, &fitting);
+    }
+}
+
 /* libh2o finds these functions only if they are visible. */
 #pragma GCC visibility push(default)
 
@@ -45,6 +56,7 @@ int h2o_http2_decode_data_payload(h2o_http2_data_payload_t *payload, const h2o_h
 
     if (error == 0 && stream != NULL && stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY) {
         cut_payload(stream, http2->super.ctx->globalconf->max_request_entity_size, payload);
+        buffer_fit(stream, frame);
     }
     return error;
 }
