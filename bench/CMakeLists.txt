@@ -65,7 +65,7 @@ foreach(module log history)
 endforeach()
 
 if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
-  foreach(program tierbench tiers_load hot_bench sampling_bench)
+  foreach(program tierbench tiers_load write_load hot_bench sampling_bench)
     target_link_libraries(${program} PRIVATE PkgConfig::TIERKV_JEMALLOC)
   endforeach()
 endif()

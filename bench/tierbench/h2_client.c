@@ -270,7 +270,8 @@ bool h2_client_submit(struct h2_client *client, struct h2_request *request)
         fields[n_fields++] = field("content-type", "application/grpc");
         fields[n_fields++] = field("te", "trailers");
     } else if (request->if_match != NULL) {
-        fields[n_fields++] = field("if-match", request->if_match);
+        fields[n_fields] = field("if-match", request->if_match);
+        fields[n_fields++].flags = NGHTTP2_NV_FLAG_NO_INDEX; /* No other request has this value */
     }
     request->status = 0;
     request->answer_bytes = 0;
