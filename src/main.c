@@ -70,8 +70,8 @@ struct node {
     struct feed *feed; /* From the replica to the server */
     struct dns_service dns;
     struct joining joining;
-    char http_listen[300], raft_listen[300]; /* With the port that was chosen if it was 0 */
-    char etcd_listen[300];
+    char http_listen[300], raft_listen[300];  /* With the port that was chosen if it was 0 */
+    char etcd_listen[300], etcd_address[256]; /* Empty: there is no gRPC */
     struct listeners http_reserved, raft_reserved, etcd_reserved;
     uint32_t connections_max;
     struct tiers_cost_tiers tier_prices, tier_latencies;
@@ -244,6 +244,19 @@ static int address_open(const char *wanted, char *chosen, size_t size,
     return listen_reserve(listen, chosen, size, ret_reserved, error_text, ERROR_TEXT_BYTES);
 }
 
+/* A listener on every address is reached at the host that other clients are told. */
+static void etcd_address_choose(struct node *node)
+{
+    const char *told =
+        *node->config.etcd_address != '\0' ? node->config.etcd_address : node->etcd_listen;
+    struct address address;
+    if (address_parse(told, &address)) {
+        const char *host = address_is_wildcard(&address) ? http_address(node) : told;
+        snprintf(node->etcd_address, sizeof(node->etcd_address), "%.*s:%u",
+                 (int)(strrchr(host, ':') - host), host, address.port);
+    }
+}
+
 static int addresses_open(struct node *node)
 {
     const struct config *config = &node->config;
@@ -261,6 +274,7 @@ static int addresses_open(struct node *node)
                      &node->etcd_reserved, error_text) != 0) {
         return fail_start("clients of etcd cannot be served", error_text);
     }
+    etcd_address_choose(node);
     return 0;
 }
 
@@ -329,7 +343,7 @@ static int replica_open(struct node *node)
     if (node->feed == NULL) {
         return fail_start("raft not started", "out of memory or descriptors");
     }
-    const struct replica_options options = {
+    struct replica_options options = {
         .directory = node->datadir.log_path,
         .former_directory = node->datadir.former_log_path,
         .identity_path = node->datadir.identity_path,
@@ -368,6 +382,7 @@ static int replica_open(struct node *node)
         .on_failed = on_replica_failed,
         .context = node,
     };
+    memcpy(options.etcd_address, node->etcd_address, sizeof(options.etcd_address));
     if (replica_start(&options, &node->replica, error_text, sizeof(error_text)) != 0) {
         return fail_start("raft not started", error_text);
     }
@@ -442,7 +457,7 @@ static int joining_open(struct node *node)
 {
     const char *reason;
     if (joining_start(&node->joining, node->replica, http_address(node), raft_address(node),
-                      &reason) != 0) {
+                      node->etcd_address, &reason) != 0) {
         return fail_start("joining not started", reason);
     }
     return 0;

@@ -216,6 +216,9 @@ static char *node_body(const struct tierkv_node *node)
     if (root != NULL && node->version != NULL) {
         failed |= json_object_set_new(root, "version", json_string(node->version));
     }
+    if (root != NULL && node->etcd_address != NULL) {
+        failed |= json_object_set_new(root, "etcdAddr", json_string(node->etcd_address));
+    }
     char *body = root != NULL && !failed ? json_dumps(root, JSON_COMPACT) : NULL;
     json_decref(root);
     return body;

@@ -18,7 +18,8 @@ bool command_member_equal(const struct command_member *a, const struct command_m
 {
     return a->raft_id == b->raft_id && a->incarnation == b->incarnation &&
            strcmp(a->name, b->name) == 0 && strcmp(a->http_address, b->http_address) == 0 &&
-           strcmp(a->raft_address, b->raft_address) == 0 && strcmp(a->version, b->version) == 0;
+           strcmp(a->raft_address, b->raft_address) == 0 && strcmp(a->version, b->version) == 0 &&
+           strcmp(a->etcd_address, b->etcd_address) == 0;
 }
 
 /* ---- JSON ---- */
@@ -51,12 +52,18 @@ static bool text_valid(const char *text, size_t bytes_max)
     return length >= 1 && length <= bytes_max;
 }
 
+/* Leaves an empty text out. */
+static bool optional_set(json_t *object, const char *name, const char *text, size_t bytes_max)
+{
+    return *text == '\0' || (text_valid(text, bytes_max) &&
+                             json_object_set_new(object, name, json_string(text)) == 0);
+}
+
 char *command_member_encode(const struct command_member *member)
 {
     if (member->raft_id == 0 || !text_valid(member->name, COMMAND_NAME_BYTES_MAX) ||
         !text_valid(member->http_address, COMMAND_ADDRESS_BYTES_MAX) ||
-        !text_valid(member->raft_address, COMMAND_ADDRESS_BYTES_MAX) ||
-        strnlen(member->version, sizeof(member->version)) > COMMAND_VERSION_BYTES_MAX) {
+        !text_valid(member->raft_address, COMMAND_ADDRESS_BYTES_MAX)) {
         return NULL;
     }
     char incarnation[HEX_DIGITS + 1];
@@ -68,8 +75,8 @@ char *command_member_encode(const struct command_member *member)
     if (object == NULL) {
         return NULL;
     }
-    if (*member->version != '\0' &&
-        json_object_set_new(object, "version", json_string(member->version)) != 0) {
+    if (!optional_set(object, "version", member->version, COMMAND_VERSION_BYTES_MAX) ||
+        !optional_set(object, "etcd", member->etcd_address, COMMAND_ADDRESS_BYTES_MAX)) {
         json_decref(object);
         return NULL;
     }
@@ -125,7 +132,9 @@ int command_member_decode(uint64_t raft_id, const void *text, size_t bytes,
     /* Rows of earlier programs have no version. */
     bool version_valid = json_object_get(object, "version") == NULL ||
                          text_get(object, "version", member.version, COMMAND_VERSION_BYTES_MAX);
-    if (raft_id != 0 && version_valid &&
+    bool etcd_valid = json_object_get(object, "etcd") == NULL ||
+                      text_get(object, "etcd", member.etcd_address, COMMAND_ADDRESS_BYTES_MAX);
+    if (raft_id != 0 && version_valid && etcd_valid &&
         text_get(object, "name", member.name, COMMAND_NAME_BYTES_MAX) &&
         text_get(object, "http", member.http_address, COMMAND_ADDRESS_BYTES_MAX) &&
         text_get(object, "raft", member.raft_address, COMMAND_ADDRESS_BYTES_MAX) &&

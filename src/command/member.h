@@ -18,7 +18,8 @@ struct command_member {
     char name[COMMAND_NAME_BYTES_MAX + 1];
     char http_address[COMMAND_ADDRESS_BYTES_MAX + 1]; /* host:port for clients */
     char raft_address[COMMAND_ADDRESS_BYTES_MAX + 1];
-    char version[COMMAND_VERSION_BYTES_MAX + 1]; /* Of its program; empty: unknown */
+    char etcd_address[COMMAND_ADDRESS_BYTES_MAX + 1]; /* For gRPC; empty: none */
+    char version[COMMAND_VERSION_BYTES_MAX + 1];      /* Of its program; empty: unknown */
 };
 
 bool command_member_equal(const struct command_member *a, const struct command_member *b);

@@ -157,6 +157,9 @@ bool body_join_parse(const char *bytes, size_t n, struct replica_join *ret_join,
                         ret_error) &&
          address_member(&object, "raftAddr", join.raft_address, sizeof(join.raft_address),
                         ret_error) &&
+         (body_object_find(&object, "etcdAddr") == NULL ||
+          address_member(&object, "etcdAddr", join.etcd_address, sizeof(join.etcd_address),
+                         ret_error)) &&
          incarnation_member(&object, &join.incarnation, ret_error) &&
          (body_object_find(&object, "version") == NULL ||
           text_member(&object, "version", join.version, sizeof(join.version), ret_error));

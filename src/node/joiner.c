@@ -349,6 +349,10 @@ static void membership_watch(struct joiner *joiner)
         lonely = options->is_led(options->context) ? 0 : lonely + 1;
         if (lonely == 0) {
             joiner->missed = 0;
+            if (joiner->client != NULL && options->is_outdated != NULL &&
+                options->is_outdated(options->context)) {
+                (void)member_try(joiner);
+            }
         } else if (lonely >= LONELY_MOST && place_check(joiner) == OUTCOME_OUT) {
             attempt_conclude(joiner, OUTCOME_OUT, 0); /* Someone may still add it again */
         }

@@ -42,6 +42,8 @@ struct joiner_options {
     /* Whether the node has recently heard from a leader. NULL: the thread ends when the node has
      * joined. */
     bool (*is_led)(void *context);
+    /* Whether this member must join again, because its row lacks something. May be NULL */
+    bool (*is_outdated)(void *context);
     /* Writes the client addresses of the other members, as far as this node knows them. */
     void (*members)(void *context, char *ret_endpoints, size_t size);
     /* Called when the cluster no longer lists this node and the node will not join again. May be

@@ -97,6 +97,20 @@ static bool is_registered(void *context)
     return status.registered;
 }
 
+/* A leader of version 0.1.0 has left out the address for gRPC. */
+static bool is_outdated(void *context)
+{
+    const struct joining *joining = context;
+    struct replica_status status;
+    replica_status(joining->replica, &status);
+    for (size_t i = 0; i < status.n_members && !status.registered; i++) {
+        if (status.members[i].raft_id == replica_raft_id(joining->replica)) {
+            return strcmp(status.members[i].etcd_address, joining->etcd_address) != 0;
+        }
+    }
+    return false;
+}
+
 static bool is_taken_in(void *context)
 {
     const struct joining *joining = context;
@@ -155,10 +169,11 @@ static const char *observer_obstacle(const struct joining *joining, const char *
 /* A new node joins. A member whose address or version has changed reports that. A former member
  * finds out whether it still belongs to the cluster. */
 int joining_start(struct joining *joining, struct replica *replica, const char *http_address,
-                  const char *raft_address, const char **ret_reason)
+                  const char *raft_address, const char *etcd_address, const char **ret_reason)
 {
     const struct config *config = joining->config;
     joining->replica = replica;
+    joining->etcd_address = etcd_address;
     struct replica_status status;
     replica_status(replica, &status);
     endpoints_collect(joining, joining->endpoints, sizeof(joining->endpoints));
@@ -175,6 +190,7 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         .node = {.name = replica_name(replica),
                  .http_address = http_address,
                  .raft_address = raft_address,
+                 .etcd_address = *etcd_address != '\0' ? etcd_address : NULL,
                  .version = TIERKV_VERSION,
                  .incarnation = replica_incarnation(replica)},
         .join = config->join,
@@ -186,6 +202,7 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         .cluster_id = cluster_id,
         .is_member = is_registered,
         .is_taken_in = is_taken_in,
+        .is_outdated = is_outdated,
         .is_led = is_led,
         .members = endpoints_collect,
         .removal_found = removal_found,

@@ -15,6 +15,7 @@ struct joining {
     const struct config *config;
     struct replica *replica;
     const char *http_address, *raft_address; /* Advertised */
+    const char *etcd_address;                /* The same; empty: none */
     char endpoints[16384];                   /* To ask: two settings and the members */
     char founder[256]; /* The first node in initial_cluster; empty if not set */
     bool founds;       /* This node founds the cluster of initial_cluster */
@@ -31,7 +32,7 @@ bool joining_member_runs(void *context, const char *http_address, uint64_t incar
 /* Starts a thread that does what this node needs to be a member. Borrows the addresses. Returns 0,
  * or -1 with one line. */
 int joining_start(struct joining *joining, struct replica *replica, const char *http_address,
-                  const char *raft_address, const char **ret_reason);
+                  const char *raft_address, const char *etcd_address, const char **ret_reason);
 /* Call this before the replica stops. */
 void joining_stop(struct joining *joining);
 

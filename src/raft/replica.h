@@ -114,9 +114,10 @@ struct replica_join {
     char name[65]; /* 1 to 64 of A-Z a-z 0-9 . _ - */
     char http_address[256];
     char raft_address[256];
-    char version[33];     /* Of the node's program; empty: unknown */
-    uint64_t incarnation; /* Of the data directory; 0: unknown */
-    bool observer;        /* A new member gets no vote. Others keep the role that they have */
+    char etcd_address[256]; /* For gRPC; empty: none. It counts only with a version */
+    char version[33];       /* Of the node's program; empty: unknown */
+    uint64_t incarnation;   /* Of the data directory; 0: unknown */
+    bool observer;          /* A new member gets no vote. Others keep the role that they have */
 };
 
 #define REPLICA_DETAIL_BYTES 256
@@ -237,6 +238,7 @@ struct replica_member {
     char name[65];
     char http_address[256];
     char raft_address[256];
+    char etcd_address[256]; /* Empty: it serves no gRPC */
     enum { REPLICA_MEMBER_VOTER, REPLICA_MEMBER_OBSERVER, REPLICA_MEMBER_SPARE } role;
     char version[33]; /* Of its program, as last reported; empty: never reported */
     /* Only the leader knows the following; elsewhere 0: */
@@ -342,6 +344,7 @@ struct replica_options {
     const char *raft_address; /* The address that peers use */
     const char *raft_listen;  /* host:port to bind */
     const char *http_address; /* The address that clients use */
+    char etcd_address[256];   /* The one that clients of etcd use; empty: none */
     const char *version;      /* Of the program, for the member table */
     /* Client address of the node that founds the cluster, shown in the status; may be NULL */
     const char *founder;

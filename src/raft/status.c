@@ -88,6 +88,7 @@ static void fill_member(const struct replica *replica, const struct raft_server 
     if (row != NULL) {
         snprintf(member->name, sizeof(member->name), "%s", row->name);
         snprintf(member->http_address, sizeof(member->http_address), "%s", row->http_address);
+        memcpy(member->etcd_address, row->etcd_address, sizeof(member->etcd_address));
         snprintf(member->version, sizeof(member->version), "%s", row->version);
     }
     member->role = server->role == RAFT_VOTER     ? REPLICA_MEMBER_VOTER

@@ -22,7 +22,8 @@ static void member_write(struct text *text, const struct replica_member *member)
     text_add_string(text, "\",\"peerURLs\":[\"http://");
     text_add_string(text, member->raft_address);
     text_add_string(text, "\"],\"clientURLs\":[\"http://");
-    text_add_string(text, member->http_address);
+    text_add_string(text,
+                    member->etcd_address[0] != '\0' ? member->etcd_address : member->http_address);
     text_add_string(text, "\"]");
     json_write_flag(text, "isLearner", member->role != REPLICA_MEMBER_VOTER);
     text_add_string(text, "}");

@@ -24,7 +24,9 @@ static void members_write(struct text *text, const struct call *call)
         proto_put_number(text, 1, member->raft_id);
         proto_put_string(text, 2, member->name);
         url_write(text, 3, member->raft_address);
-        url_write(text, 4, member->http_address);
+        if (member->etcd_address[0] != '\0') { /* Its other port does not speak gRPC */
+            url_write(text, 4, member->etcd_address);
+        }
         proto_put_number(text, 5, member->role != REPLICA_MEMBER_VOTER);
         proto_end(text, begin);
     }

@@ -30,20 +30,33 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
     memcpy(ret_member->name, join->name, sizeof(ret_member->name));
     memcpy(ret_member->http_address, join->http_address, sizeof(ret_member->http_address));
     memcpy(ret_member->raft_address, join->raft_address, sizeof(ret_member->raft_address));
+    memcpy(ret_member->etcd_address, join->etcd_address, sizeof(ret_member->etcd_address));
     memcpy(ret_member->version, join->version, sizeof(ret_member->version));
     /* The request may leave these out; then they stay as they are. */
     if (present != NULL && join->incarnation == 0) {
         ret_member->incarnation = present->incarnation;
     }
     if (present != NULL && join->version[0] == '\0') {
+        memcpy(ret_member->etcd_address, present->etcd_address, sizeof(ret_member->etcd_address));
         memcpy(ret_member->version, present->version, sizeof(ret_member->version));
     }
 }
 
-bool join_row_equals(const struct command_member *row, const struct replica_join *join)
+/* Version 0.1.0 does not know this address. It would take a row that changes nothing else for the same row, and
+ * its state would then differ. So that change waits until all members are newer. */
+static bool etcd_address_fits(const struct replica *replica, const struct command_member *row,
+                              const struct replica_join *join)
+{
+    return join->version[0] == '\0' || state_level(replica->state) == 0 ||
+           strcmp(row->etcd_address, join->etcd_address) == 0;
+}
+
+bool join_row_equals(const struct replica *replica, const struct command_member *row,
+                     const struct replica_join *join)
 {
     return row != NULL && strcmp(row->http_address, join->http_address) == 0 &&
            strcmp(row->raft_address, join->raft_address) == 0 &&
+           etcd_address_fits(replica, row, join) &&
            (join->version[0] == '\0' || strcmp(row->version, join->version) == 0) &&
            (join->incarnation == 0 || row->incarnation == join->incarnation);
 }
@@ -267,7 +280,7 @@ int join_step(struct replica *replica, struct change *change)
         !observers_known(replica, change)) {
         return REPLICA_CONFLICT;
     }
-    if (!join_row_equals(present, join)) {
+    if (!join_row_equals(replica, present, join)) {
         return row_step(replica, change, raft_id, present);
     }
     return server_step(replica, change, raft_id);

@@ -18,6 +18,7 @@ void own_member_open(struct replica *replica)
     snprintf(join->name, sizeof(join->name), "%s", replica->identity.name);
     snprintf(join->http_address, sizeof(join->http_address), "%s", replica->options.http_address);
     snprintf(join->raft_address, sizeof(join->raft_address), "%s", replica->options.raft_address);
+    memcpy(join->etcd_address, replica->options.etcd_address, sizeof(join->etcd_address));
     snprintf(join->version, sizeof(join->version), "%s", replica->options.version);
 }
 
@@ -88,7 +89,7 @@ bool own_member_is_registered(const struct replica *replica)
     const struct raft_server *server = own_server(replica);
     return server != NULL && server->role != RAFT_SPARE &&
            strcmp(server->address, own->row.join.raft_address) == 0 &&
-           join_row_equals(state_member_find(replica->state, replica->identity.raft_id),
+           join_row_equals(replica, state_member_find(replica->state, replica->identity.raft_id),
                            &own->row.join);
 }
 
@@ -117,6 +118,7 @@ static void row_propose(struct replica *replica)
     snprintf(member.name, sizeof(member.name), "%s", join->name);
     snprintf(member.http_address, sizeof(member.http_address), "%s", join->http_address);
     snprintf(member.raft_address, sizeof(member.raft_address), "%s", join->raft_address);
+    memcpy(member.etcd_address, join->etcd_address, sizeof(member.etcd_address));
     snprintf(member.version, sizeof(member.version), "%s", join->version);
     void *command = command_member_set(&member, change_wall_clock_ms(), &bytes);
     propose_internal(replica, command, bytes);

@@ -14,7 +14,8 @@ int join_step(struct replica *replica, struct change *change);
 int promotion_step(struct replica *replica, struct change *change, const char *name);
 /* Whether all members know observers. Otherwise explains who does not. */
 bool observers_known(const struct replica *replica, struct change *change);
-bool join_row_equals(const struct command_member *row, const struct replica_join *join);
+bool join_row_equals(const struct replica *replica, const struct command_member *row,
+                     const struct replica_join *join);
 
 /* removal.c: removes the member `name`. */
 int removal_step(struct replica *replica, struct change *change, const char *name);
