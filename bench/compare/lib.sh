@@ -8,6 +8,7 @@ started_in=${OLDPWD:-$PWD}
 program=$(basename -- "$0")
 no_etcd="no etcd (package etcd-server)"
 rounds=3 seconds=5 loops=1 logs_to="" output=text disk_iops=0 disk_mib=0
+memory_mib=0 # Of each process that is started; 0: no limit
 build="" # Build tree of the programs; empty: the release preset's, which is built first
 
 fail() {
@@ -78,6 +79,7 @@ start() {
     local name=$1 group=""
     shift
     if ((disk_iops)); then disk_group "${name%%[0-9]*}" && group=$result; fi
+    if ((memory_mib)); then memory_group "$name" && group=$result; fi
     # A process counts for the group that it is in when it begins.
     (
         if [[ -n $group ]]; then echo "$BASHPID" >"$group/cgroup.procs"; fi
@@ -167,6 +169,18 @@ disk_group() {
         if ((disk_mib)); then disk_limit wbps $((disk_mib << 20)) && disk_limit rbps $((disk_mib << 20)); fi
     fi
     result=${disk_groups[$side]}
+}
+
+# memory_group NAME: a control group with $memory_mib MiB for that process, in $result. Needs root.
+memory_group() {
+    local root=/sys/fs/cgroup file=memory.max
+    if [[ -d $root/memory ]]; then
+        root+=/memory$(awk -F : '$2 == "memory" { print $3 }' /proc/self/cgroup) file=memory.limit_in_bytes
+    fi
+    result=$root/tierkv-bench-$$-$1
+    mkdir -p "$result" || fail "a limit on memory needs root"
+    disk_groups[memory-$1]=$result
+    echo $((memory_mib << 20)) >"$result/$file" || fail "memory cannot be limited here"
 }
 
 # ------------------------------------------------------------------------------------ clusters
