@@ -32,6 +32,7 @@ static int change_copy(const struct archive_change *found, struct history_change
                                           .value_len = op->value_len,
                                           .deleted = op->type == COMMAND_OP_DELETE,
                                           .revision = found->revision,
+                                          .number = found->entry.number,
                                           .created = found->entry.put.created,
                                           .version = found->entry.put.version,
                                           .flags = op->flags,
@@ -71,6 +72,20 @@ static int change_add(void *context, const struct archive_change *found)
         search->bytes += bytes_of(&changes->changes[changes->n++]);
     }
     return error;
+}
+
+/* The keys of one operation come in their own order. */
+static int changes_compare(const void *a, const void *b)
+{
+    const struct history_change *x = a, *y = b;
+    if (x->revision != y->revision) {
+        return x->revision < y->revision ? -1 : 1;
+    }
+    if (x->number != y->number) {
+        return x->number < y->number ? -1 : 1;
+    }
+    const struct tree_row row = {.key = x->key, .key_len = x->key_len};
+    return tree_compare(&row, y->key, y->key_len, 0);
 }
 
 /* ---- The versions before ---- */
@@ -134,6 +149,9 @@ int history_changes_find(struct archive *archive, struct history_changes *change
     changes->upto = revision;
     int error = archive_changes(archive, changes->from, changes->from_len, changes->to,
                                 changes->to_len, changes->after, change_add, &search);
+    if (changes->n > 1) {
+        qsort(changes->changes, changes->n, sizeof(*changes->changes), changes_compare);
+    }
     return error == 0 && changes->with_previous ? previous_find(archive, changes) : error;
 }
 

@@ -9,6 +9,7 @@ struct history_change {
     size_t key_len, value_len;
     bool deleted; /* Then the value is empty */
     uint64_t revision;
+    size_t number;             /* Of the operation that made it, in its command */
     uint64_t created, version; /* 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
@@ -26,7 +27,7 @@ struct history_changes {
 
     uint64_t upto;   /* These are all changes up to this revision. If it is `after`: see `oldest` */
     uint64_t oldest; /* The history has all changes from this revision on; 0: it was not asked */
-    struct history_change *changes; /* By revision, then by key */
+    struct history_change *changes; /* In the order in which they were made */
     size_t n;
 };
 

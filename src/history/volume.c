@@ -232,6 +232,16 @@ static int put_find_numbered(const struct entry_reader *reader, const struct tre
     return error == TIERS_CORRUPT ? -EBADMSG : 0;
 }
 
+static bool op_deletes(const struct command_op *op, const struct tree_row *row)
+{
+    if (op->type == COMMAND_OP_DELETE_RANGE) {
+        return tree_compare(row, op->key, op->key_len, UINT64_MAX) >= 0 &&
+               (op->value_len == 0 || tree_compare(row, op->value, op->value_len, UINT64_MAX) < 0);
+    }
+    return op->type == COMMAND_OP_DELETE && op->key_len == row->key_len &&
+           memcmp(op->key, row->key, op->key_len) == 0;
+}
+
 int entry_change(struct entry_reader *reader, const struct volume *volume,
                  const struct tree_row *row, struct entry_change *ret_change)
 {
@@ -250,7 +260,7 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
         command_entry_view_next(&entry, &command);
     }
     bool deleted = row->command % 2 != 0;
-    bool found = deleted;
+    bool found = deleted, gone = false;
     *ret_change = (struct entry_change){
         .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},
         .time_ms = command.time_ms};
@@ -261,11 +271,16 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
         if (op.type == COMMAND_OP_AUTHOR) {
             ret_change->author = op.key;
             ret_change->author_len = op.key_len;
-        } else if (!deleted && is_put(&op) && op.key_len == row->key_len &&
+        } else if (is_put(&op) && op.key_len == row->key_len &&
                    memcmp(op.key, row->key, op.key_len) == 0) {
-            ret_change->op = op;
+            ret_change->op = deleted ? ret_change->op : op;
+            ret_change->number = i;
             number = before + i;
             found = true;
+            gone = false;
+        } else if (deleted && !gone && op_deletes(&op, row)) {
+            ret_change->number = i;
+            gone = true;
         }
     }
     if (!found) {

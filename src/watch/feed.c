@@ -59,52 +59,35 @@ static int by_key_compare(const void *a, const void *b, void *context)
     return order != 0 ? order : numbers_compare(a, b);
 }
 
-static int by_revision_compare(const void *a, const void *b, void *context)
-{
-    const struct changes *changes = context;
-    uint64_t x = revision_of(changes->records[*(const uint32_t *)a]);
-    uint64_t y = revision_of(changes->records[*(const uint32_t *)b]);
-    return x != y ? (x > y) - (x < y) : by_key_compare(a, b, context);
-}
-
-/* Puts the records into the order of the history, and drops those that the same revision has
- * replaced. */
-static bool records_sort(struct changes *changes)
-{
-    const struct tiers_record **sorted = malloc(changes->n * sizeof(*sorted));
-    size_t n = 0;
-    if (sorted == NULL) {
-        return false;
-    }
-    qsort_r(changes->by_key, changes->n, sizeof(*changes->by_key), by_revision_compare, changes);
-    for (size_t i = 0; i < changes->n; i++) {
-        const struct tiers_record *record = changes->records[changes->by_key[i]];
-        bool again = n > 0 && revision_of(sorted[n - 1]) == revision_of(record) &&
-                     keys_compare(sorted[n - 1], record) == 0;
-        sorted[again ? n - 1 : n++] = record;
-    }
-    memcpy(changes->records, sorted, n * sizeof(*sorted));
-    free(sorted);
-    changes->n = n;
-    return true;
-}
-
-static void by_key_number(struct changes *changes)
+static void by_key_sort(struct changes *changes)
 {
     for (size_t i = 0; i < changes->n; i++) {
         changes->by_key[i] = (uint32_t)i;
     }
+    qsort_r(changes->by_key, changes->n, sizeof(*changes->by_key), by_key_compare, changes);
 }
 
-/* Most commands change one key, so that there is nothing to sort. */
-static bool is_sorted(const struct changes *changes)
+/* Drops the records that the same revision has replaced. */
+static void replaced_drop(struct changes *changes)
 {
+    const struct tiers_record **records = changes->records;
+    size_t n = 0;
     for (size_t i = 1; i < changes->n; i++) {
-        if (revision_of(changes->records[i - 1]) >= revision_of(changes->records[i])) {
-            return false;
+        const struct tiers_record **before = &records[changes->by_key[i - 1]];
+        const struct tiers_record *record = records[changes->by_key[i]];
+        if (revision_of(*before) == revision_of(record) && keys_compare(*before, record) == 0) {
+            *before = NULL;
         }
     }
-    return true;
+    for (size_t i = 0; i < changes->n; i++) {
+        if (records[i] != NULL) {
+            records[n++] = records[i];
+        }
+    }
+    if (n < changes->n) {
+        changes->n = n;
+        by_key_sort(changes);
+    }
 }
 
 /* With room for deliveries in front. NULL: out of memory. */
@@ -122,15 +105,8 @@ static struct changes *changes_new(const struct tiers_record *const *records, si
     *changes = (struct changes){
         .references = 1, .n = n, .records = copy, .by_key = (uint32_t *)(void *)(copy + n)};
     memcpy(copy, records, n * sizeof(*records));
-    by_key_number(changes);
-    if (!is_sorted(changes)) {
-        if (!records_sort(changes)) {
-            free(changes);
-            return NULL;
-        }
-        by_key_number(changes);
-    }
-    qsort_r(changes->by_key, changes->n, sizeof(*changes->by_key), by_key_compare, changes);
+    by_key_sort(changes);
+    replaced_drop(changes);
     changes->bytes = bytes;
     for (size_t i = 0; i < changes->n; i++) {
         tiers_record_retain(copy[i]);

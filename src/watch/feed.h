@@ -18,7 +18,7 @@ struct changes {
     uint64_t revision; /* up to this one, are here */
     size_t bytes;      /* Memory that it holds */
     size_t n;
-    /* By revision, then by key. Of a key that a revision changes twice, only the last record. */
+    /* In the order in which they were made. Of a key that a revision changes twice, only the last record. */
     const struct tiers_record **records;
     uint32_t *by_key; /* Numbers of the records, in the order of their keys */
 };

@@ -43,7 +43,7 @@ struct watch_event {
 
 /* Valid during the call that gets it. */
 struct watch_page {
-    const struct watch_event *events; /* By revision, then by key */
+    const struct watch_event *events; /* In the order in which they were made */
     size_t n;
     uint64_t revision; /* The watcher has then seen everything up to here */
     /* Several watchers may get the same page. For what the first one makes of it, and who frees

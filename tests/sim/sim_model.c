@@ -127,8 +127,6 @@ static size_t range_end(const struct sim_model *model, const struct command_op *
 static void change_note(struct sim_model *model, const void *key, size_t key_len,
                         const struct command_op *op)
 {
-    size_t i = model->n_changes;
-    int order = 1;
     struct sim_model_change change = {
         .revision = model->revision, .key_len = key_len, .deleted = op == NULL};
     memcpy(change.key, key, key_len);
@@ -137,20 +135,16 @@ static void change_note(struct sim_model *model, const void *key, size_t key_len
         memcpy(&change.number, op->value,
                op->value_len < sizeof(change.number) ? op->value_len : sizeof(change.number));
     }
-    while (i > 0 && model->changes[i - 1].revision == change.revision &&
-           (order = keys_compare(model->changes[i - 1].key, model->changes[i - 1].key_len, key,
-                                 key_len)) > 0) {
-        i--;
-    }
-    if (order == 0) {
-        model->changes[i - 1] = change;
-        return;
+    for (size_t i = model->n_changes; i > 0 && model->changes[i - 1].revision == change.revision;
+         i--) {
+        struct sim_model_change *earlier = &model->changes[i - 1];
+        if (keys_compare(earlier->key, earlier->key_len, key, key_len) == 0) {
+            memmove(earlier, earlier + 1, (model->n_changes-- - i) * sizeof(*earlier));
+        }
     }
     model->changes = sim_grow(model->changes, &model->changes_capacity, model->n_changes + 1,
                               sizeof(*model->changes));
-    memmove(&model->changes[i + 1], &model->changes[i],
-            (model->n_changes++ - i) * sizeof(*model->changes));
-    model->changes[i] = change;
+    model->changes[model->n_changes++] = change;
 }
 
 const struct sim_model_change *sim_model_changes(const struct sim_model *model, uint64_t after,

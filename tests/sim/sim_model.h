@@ -60,7 +60,7 @@ uint64_t sim_model_field(const struct sim_model_key *key, enum command_field fie
 uint64_t sim_model_lease(const struct sim_model *model, size_t i);
 /* Valid until the next entry. */
 const struct sim_model_result *sim_model_result(struct sim_model *model, uint64_t serial);
-/* All changes after a revision: by revision, then by key. Valid until the next entry. */
+/* All changes after a revision, in the order in which they were made. Valid until the next entry. */
 const struct sim_model_change *sim_model_changes(const struct sim_model *model, uint64_t after,
                                                  size_t *ret_n);
 

@@ -43,7 +43,7 @@ static struct {
     struct hub *hub;
     struct feed *feed;
     uint64_t revision, oldest;
-    struct change changes[CHANGES_MAX]; /* By revision, then by key */
+    struct change changes[CHANGES_MAX]; /* In the order in which they were made */
     size_t n_changes;
     bool fed;
     uint64_t lost;
@@ -140,26 +140,16 @@ static void watcher_end(struct own_watcher *own)
 
 /* ---- The store ---- */
 
-static int compare(const void *a, const void *b)
-{
-    return (int)((const struct change *)a)->key - (int)((const struct change *)b)->key;
-}
-
+/* It replaces a change of that key with the same revision. */
 static void change_add(unsigned key)
 {
-    size_t first = w.n_changes;
-    while (first > 0 && w.changes[first - 1].revision == w.revision) {
-        first--;
-        if (w.changes[first].key == key) {
-            return;
+    for (size_t i = w.n_changes; i > 0 && w.changes[i - 1].revision == w.revision; i--) {
+        if (w.changes[i - 1].key == key) {
+            memmove(&w.changes[i - 1], &w.changes[i], (w.n_changes-- - i) * sizeof(w.changes[0]));
         }
-    }
-    while (first > 0 && w.changes[first - 1].revision == w.revision) {
-        first--;
     }
     assert_true(w.n_changes < CHANGES_MAX);
     w.changes[w.n_changes++] = (struct change){.revision = w.revision, .key = key};
-    qsort(&w.changes[first], w.n_changes - first, sizeof(w.changes[0]), compare);
 }
 
 static void entry_apply(void)
