@@ -27,7 +27,7 @@ tierkv_module(watch tierkv_base tierkv_tiers)
 tierkv_module(dns tierkv_base resolv)
 tierkv_module(storage tierkv_backup tierkv_base tierkv_raft tierkv_state tierkv_command tierkv_tiers)
 tierkv_module(http tierkv_base tierkv_raft tierkv_watch tierkv_tiers PkgConfig::TIERKV_H2O
-              PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_JANSSON)
+              PkgConfig::TIERKV_OPENSSL ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.
 set_source_files_properties(
   http/answer_fields.c http/buffers.c http/guard.c http/guard_body.c http/guard_expect.c PROPERTIES

@@ -28,6 +28,13 @@
     X(METRIC_REFUSED_BUSY, "tierkv_http_refused_total{reason=\"busy\"}", "Requests refused")       \
     X(METRIC_REFUSED_CONNECTIONS, "tierkv_http_refused_total{reason=\"connections\"}",             \
       "Requests refused")                                                                          \
+    X(METRIC_GRPC_OK, "tierkv_grpc_calls_total{result=\"ok\"}", "Calls of gRPC that ended")        \
+    X(METRIC_GRPC_REFUSED, "tierkv_grpc_calls_total{result=\"refused\"}",                          \
+      "Calls of gRPC that ended")                                                                  \
+    X(METRIC_GRPC_FAILED, "tierkv_grpc_calls_total{result=\"failed\"}",                            \
+      "Calls of gRPC that ended")                                                                  \
+    X(METRIC_GRPC_CANCELLED, "tierkv_grpc_calls_total{result=\"cancelled\"}",                      \
+      "Calls of gRPC that ended")                                                                  \
     X(METRIC_WATCHES, "tierkv_watch_requests_total", "Requests that waited for changes")           \
     X(METRIC_WATCHES_REFUSED, "tierkv_watch_refused_total",                                        \
       "Requests refused because too many waited for changes")                                      \
@@ -48,6 +55,8 @@
       "Time from a write request to its answer")                                                   \
     X(METRIC_CONSISTENT_READ_LATENCY, "tierkv_consistent_read_latency_seconds",                    \
       "Time from a consistent read request to its answer")                                         \
+    X(METRIC_GRPC_LATENCY, "tierkv_grpc_latency_seconds",                                          \
+      "Time from a call of gRPC with one message to its answer")                                   \
     X(METRIC_READ_LATENCY_HOT, "tierkv_read_latency_seconds{tier=\"hot\"}", METRIC_READ_HELP)      \
     X(METRIC_READ_LATENCY_WARM, "tierkv_read_latency_seconds{tier=\"warm\"}", METRIC_READ_HELP)    \
     X(METRIC_READ_LATENCY_COLD, "tierkv_read_latency_seconds{tier=\"cold\"}", METRIC_READ_HELP)

@@ -18,6 +18,7 @@ enum grpc_code {
     GRPC_INVALID_ARGUMENT = 3,
     GRPC_DEADLINE_EXCEEDED = 4,
     GRPC_RESOURCE_EXHAUSTED = 8,
+    GRPC_OUT_OF_RANGE = 11,
     GRPC_UNIMPLEMENTED = 12,
     GRPC_INTERNAL = 13,
     GRPC_UNAVAILABLE = 14,
@@ -30,8 +31,8 @@ struct grpc_call {
     const struct grpc_method *method;
     struct loop *loop;
     void *own; /* The endpoint's, of method->own_bytes: zeros at first */
-    bool
-        needs_leader; /* The client wants an error if this node knows no leader (etcd's field hasleader) */
+    /* The client wants an error if this node knows no leader: etcd's field hasleader */
+    bool needs_leader;
 };
 
 struct grpc_method {
@@ -43,7 +44,7 @@ struct grpc_method {
     void (*message)(struct grpc_call *call, const void *bytes, size_t n);
     /* The client sends no more messages. NULL: the call then ends with status 0. Not for unary calls */
     void (*finished)(struct grpc_call *call);
-    /* Everything that was sent has left for the client. May be NULL */
+    /* grpc_has_room() has said no, and may now say yes. NULL if the endpoint never asks */
     void (*sent)(struct grpc_call *call);
     /* May be NULL */
     void (*closed)(struct grpc_call *call);
@@ -58,9 +59,9 @@ struct grpc_api {
  * call. */
 struct text *grpc_message_begin(struct grpc_call *call);
 void grpc_message_end(struct grpc_call *call);
-/* Bytes that wait to be sent. The endpoint of a stream sends nothing more while there are many, and goes on
- * in `sent`. */
-size_t grpc_unsent(const struct grpc_call *call);
+/* Whether the client has taken enough of what was sent before. If not, the endpoint of a stream sends nothing
+ * more, and goes on in `sent`. */
+bool grpc_has_room(struct grpc_call *call);
 /* The code is gRPC's; 0: all went well. The text is copied; NULL: none. */
 void grpc_end(struct grpc_call *call, int code, const char *text);
 

@@ -19,9 +19,6 @@ enum envelope_event envelope_take(struct envelope *envelope, const uint8_t **byt
     }
     envelope->length =
         (size_t)head[1] << 24 | (size_t)head[2] << 16 | (size_t)head[3] << 8 | (size_t)head[4];
-    if (head[0] != 0) {
-        return ENVELOPE_COMPRESSED;
-    }
     if (envelope->length > length_max) {
         return ENVELOPE_TOO_LARGE;
     }
@@ -49,6 +46,11 @@ void envelope_next(struct envelope *envelope)
 bool envelope_is_complete(const struct envelope *envelope)
 {
     return envelope->head_bytes == ENVELOPE_HEAD_BYTES && envelope->text.n == envelope->length;
+}
+
+bool envelope_is_compressed(const struct envelope *envelope)
+{
+    return envelope->head[0] != 0;
 }
 
 bool envelope_is_partial(const struct envelope *envelope)

@@ -23,7 +23,6 @@ enum envelope_event {
     ENVELOPE_MORE, /* All bytes were taken, and the message is not complete */
     ENVELOPE_COMPLETE,
     ENVELOPE_TOO_LARGE,
-    ENVELOPE_COMPRESSED,
     ENVELOPE_NO_MEMORY,
 };
 
@@ -35,6 +34,8 @@ void envelope_next(struct envelope *envelope);
 /* Whether a message has begun and is not complete. */
 bool envelope_is_partial(const struct envelope *envelope);
 bool envelope_is_complete(const struct envelope *envelope);
+/* Of a complete message. */
+bool envelope_is_compressed(const struct envelope *envelope);
 
 /* Writes the head of a message that is not compressed. */
 void envelope_head_write(char *out, size_t length);

@@ -1,7 +1,6 @@
 /* See frames.h. */
 #include "grpc/frames.h"
 
-#include "base/metrics.h"
 #include "grpc/fields.h"
 
 #include <assert.h>
@@ -34,7 +33,7 @@ static size_t status_fields(const struct grpc_stream *stream, nghttp2_nv fields[
                                    stream->reason.n, NGHTTP2_NV_FLAG_NO_COPY_NAME};
     }
     if (stream->lists_encodings) {
-        fields[n++] = (nghttp2_nv)FIELD("grpc-accept-encoding", "identity");
+        fields[n++] = (nghttp2_nv)FIELD("grpc-accept-encoding", "identity,gzip,deflate");
     }
     return n;
 }
@@ -124,7 +123,6 @@ void frames_answer(struct grpc_stream *stream)
         return;
     }
     stream->answering = true;
-    metrics_add(stream->http_status == 200 ? METRIC_RESPONSES_2XX : METRIC_RESPONSES_4XX, 1);
     if (submit_answer(stream) != 0) {
         nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_INTERNAL_ERROR);
     }
@@ -188,7 +186,8 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
         head->has_timeout = true;
         head->timeout_is_wrong = !fields_timeout((const char *)value, value_n, &head->timeout_ms);
     } else if (IS(name, name_n, "grpc-encoding") && !IS(value, value_n, "identity")) {
-        text_keep(head->encoding, sizeof(head->encoding), value, value_n);
+        head->compresses = IS(value, value_n, "gzip") || IS(value, value_n, "deflate");
+        text_keep(head->encoding, sizeof(head->encoding), value, head->compresses ? 0 : value_n);
     } else if (IS(name, name_n, "hasleader")) {
         head->needs_leader = IS(value, value_n, "true");
     }

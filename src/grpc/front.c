@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 
 /* A client resets a stream for each call that it gives up. libnghttp2 ends the connection beyond: */
-#define RESETS_BURST     1000
-#define RESETS_PER_S_MAX 200
+#define RESETS_BURST     10000
+#define RESETS_PER_S_MAX 1000
 
 int grpc_open(struct loop *loop)
 {
@@ -110,6 +110,9 @@ void grpc_look(struct connection *connection, uint64_t now_ms)
         session->held_bytes + session->rest_bytes + session->socket->input->size;
     connection->receiving = session->n_receiving > 0;
     connection->answering = session->rest != NULL || session->unsent_bytes > 0;
+    if (!h2o_linklist_is_empty(&session->emptied) && session->rest == NULL) {
+        grpc_session_wake(session); /* They may have waited for the loop's room */
+    }
     if (session->heard) {
         session->heard = session->asked = false;
         session->heard_ms = now_ms;
@@ -119,8 +122,8 @@ void grpc_look(struct connection *connection, uint64_t now_ms)
     }
     if (session->asked) {
         if (now_ms - session->heard_ms >= 2 * (uint64_t)idle_ms_max) {
-            shutdown(h2o_socket_get_fd(session->socket),
-                     SHUT_RDWR); /* It does not answer the PING */
+            /* It does not answer the PING. */
+            shutdown(h2o_socket_get_fd(session->socket), SHUT_RDWR);
         }
         return;
     }

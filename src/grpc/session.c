@@ -51,6 +51,7 @@ static void input_take(struct grpc_session *session)
         nghttp2_session_mem_recv(session->http2, (const uint8_t *)input->bytes, input->size);
 
     session->heard = true;
+    session->inflated_bytes = 0;
     if (taken < 0) {
         grpc_session_close(session);
         return;
@@ -221,6 +222,7 @@ static void emptied_tell(struct grpc_session *session)
         struct grpc_stream *stream =
             H2O_STRUCT_FROM_MEMBER(struct grpc_stream, noted, emptied.next);
         h2o_linklist_unlink(&stream->noted);
+        stream->wants_room = false;
         stream->call.method->sent(&stream->call);
     }
 }

@@ -41,11 +41,11 @@ struct grpc_front {
 /* What the header of a request says, while it is read. */
 struct request_head {
     const struct grpc_method *method;
-    bool is_post, is_grpc, needs_leader;
+    bool is_post, is_grpc, compresses, needs_leader;
     bool has_timeout, timeout_is_wrong;
     uint64_t timeout_ms;
-    char path[128],
-        encoding[32]; /* For errors, and cut off if long. Encoding: empty if there is none */
+    /* Only if they are not known: for the error, and cut off if long */
+    char path[128], encoding[32];
 };
 
 struct grpc_session {
@@ -54,11 +54,12 @@ struct grpc_session {
     h2o_socket_t *socket;
     nghttp2_session *http2;
     h2o_linklist_t awake;
-    h2o_linklist_t streams;          /* All */
-    h2o_linklist_t ready;            /* Streams with something that nghttp2 does not know */
-    h2o_linklist_t emptied;          /* Streams whose endpoints want to know that all has left */
+    h2o_linklist_t streams; /* All */
+    h2o_linklist_t ready;   /* Streams with something that nghttp2 does not know */
+    h2o_linklist_t emptied; /* Streams whose endpoints wait for room, and have nothing unsent */
     size_t n_streams, n_receiving;   /* Receiving: a request or a message is not complete */
     size_t held_bytes, unsent_bytes; /* By all streams */
+    size_t inflated_bytes;           /* From the present input */
     char *rest;                      /* What the kernel did not take yet, or NULL */
     size_t rest_bytes, rest_sent;
     struct request_head head;

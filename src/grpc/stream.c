@@ -4,6 +4,8 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "grpc/fields.h"
+#include "grpc/inflate.h"
+#include "http/buffers.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -20,6 +22,11 @@
 /* What one stream costs in libnghttp2, about. */
 #define HTTP2_STREAM_BYTES 512
 #define REASON_BYTES_MAX   4096
+/* With so much on its way to the client, a stream has no room. */
+#define STREAM_UNSENT_BYTES_MAX  (256u << 10)
+#define SESSION_UNSENT_BYTES_MAX (4u << 20)
+/* From one read of a connection: a few bytes may stand for a thousand times as many. */
+#define INFLATED_BYTES_MAX (64u << 20)
 
 /* ---- Memory ---- */
 
@@ -127,7 +134,7 @@ static void stream_ready(struct grpc_stream *stream)
 
 size_t grpc_stream_unsent(const struct grpc_stream *stream)
 {
-    return stream->out.n - stream->taken;
+    return stream->message_at - stream->taken;
 }
 
 struct text *grpc_message_begin(struct grpc_call *call)
@@ -139,10 +146,7 @@ struct text *grpc_message_begin(struct grpc_call *call)
         text_empty(&stream->session->front->dropped);
         return &stream->session->front->dropped;
     }
-    if (stream->taken == out->n) {
-        text_empty(out);
-        stream->taken = 0;
-    } else if (stream->taken > out->n / 2) {
+    if (stream->taken > out->n / 2) {
         out->n -= stream->taken;
         memmove(out->bytes, out->bytes + stream->taken, out->n);
         stream->taken = 0;
@@ -170,15 +174,51 @@ void grpc_message_end(struct grpc_call *call)
     }
     envelope_head_write(out->bytes + stream->message_at,
                         out->n - stream->message_at - ENVELOPE_HEAD_BYTES);
+    if (!call->method->unary) {
+        buffers_stream_count(call->loop, out->n - stream->message_at);
+    }
+    stream->message_at = out->n;
     stream_count(stream);
     stream_ready(stream);
 }
 
-size_t grpc_unsent(const struct grpc_call *call)
+/* A stream with something unsent comes here again when that has left. */
+static void room_await(struct grpc_stream *stream)
 {
-    const struct grpc_stream *stream = stream_of(call);
+    if (stream->wants_room && !stream->ended && grpc_stream_unsent(stream) == 0 &&
+        !h2o_linklist_is_linked(&stream->noted)) {
+        h2o_linklist_insert(&stream->session->emptied, &stream->noted);
+    }
+}
 
-    return grpc_stream_unsent(stream) + stream->session->rest_bytes - stream->session->rest_sent;
+bool grpc_has_room(struct grpc_call *call)
+{
+    struct grpc_stream *stream = stream_of(call);
+
+    if (!stream->ended && grpc_stream_unsent(stream) < STREAM_UNSENT_BYTES_MAX &&
+        stream->session->unsent_bytes < SESSION_UNSENT_BYTES_MAX &&
+        buffers_stream_admit(call->loop)) {
+        return true;
+    }
+    stream->wants_room = true;
+    room_await(stream);
+    return false;
+}
+
+/* A call has failed if the server is at fault, and is refused if the client is. */
+static void result_count(const struct grpc_stream *stream)
+{
+    const int code = stream->code;
+    const bool failed = code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED ||
+                        code == GRPC_RESOURCE_EXHAUSTED;
+
+    metrics_add(code == GRPC_OK ? METRIC_GRPC_OK
+                : failed        ? METRIC_GRPC_FAILED
+                                : METRIC_GRPC_REFUSED,
+                1);
+    if (stream->began_us != 0) {
+        metrics_observe(METRIC_GRPC_LATENCY, clock_now_us() - stream->began_us);
+    }
 }
 
 void grpc_end(struct grpc_call *call, int code, const char *text)
@@ -190,6 +230,7 @@ void grpc_end(struct grpc_call *call, int code, const char *text)
     }
     stream->ended = true;
     stream->code = code;
+    result_count(stream);
     if (text != NULL) {
         fields_message_add(&stream->reason, text);
         stream->reason.n =
@@ -223,6 +264,12 @@ static bool is_surplus(const struct grpc_session *session)
                server->options.connections_max;
 }
 
+static bool has_leader(struct loop *loop)
+{
+    loop_view_renew(loop);
+    return loop->view.leader_len > 0;
+}
+
 /* Ends calls that no endpoint can answer. The words are those of gRPC for Go. */
 static void head_check(struct grpc_stream *stream)
 {
@@ -249,6 +296,10 @@ static void head_check(struct grpc_stream *stream)
                  (int)(method - head->path - 1), head->path + 1);
     } else if (is_surplus(stream->session)) {
         end_with(stream, GRPC_UNAVAILABLE, "too many connections are open (connections_max)");
+    } else if (stream->session->front->stopping && !head->method->unary) {
+        end_with(stream, GRPC_UNAVAILABLE, "the server is shutting down");
+    } else if (head->needs_leader && !has_leader(stream->call.loop)) {
+        end_with(stream, GRPC_UNAVAILABLE, "etcdserver: no leader");
     }
 }
 
@@ -270,7 +321,7 @@ struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
                                       .needs_leader = head->needs_leader};
     h2o_linklist_insert(&session->streams, &stream->all);
     session->n_streams++;
-    metrics_add(METRIC_REQUESTS_POST, 1);
+    stream->compresses = head->compresses;
     head_check(stream);
     if (!stream->ended && head->has_timeout) {
         deadline_add(&session->front->deadlines, &stream->deadline,
@@ -284,6 +335,9 @@ void grpc_stream_close(struct grpc_stream *stream)
 {
     struct grpc_session *session = stream->session;
 
+    if (!stream->ended) {
+        metrics_add(METRIC_GRPC_CANCELLED, 1);
+    }
     stream->ended = true;
     deadline_remove(&session->front->deadlines, &stream->deadline);
     if (stream->call.method != NULL && stream->call.method->closed != NULL) {
@@ -300,9 +354,44 @@ void grpc_stream_close(struct grpc_stream *stream)
     stream_release(stream);
 }
 
-static const char *message_bytes(const struct grpc_stream *stream)
+static void message_inflate(struct grpc_stream *stream)
 {
-    return stream->in.text.bytes != NULL ? stream->in.text.bytes : "";
+    struct grpc_session *session = stream->session;
+    struct text *text = &stream->in.text;
+    const size_t most = session->front->message_bytes_max;
+    const enum inflate_result result =
+        session->inflated_bytes < INFLATED_BYTES_MAX ? inflate_text(text, most) : INFLATE_NO_MEMORY;
+
+    session->inflated_bytes += text->n;
+    if (result == INFLATE_TOO_LARGE) {
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED,
+                 "grpc: received message after decompression larger than max %zu", most);
+    } else if (result == INFLATE_DAMAGED) {
+        end_with(stream, GRPC_INTERNAL, "grpc: failed to decompress the received message");
+    } else if (result == INFLATE_NO_MEMORY ||
+               (text->n >= BUFFERS_LARGE_BYTES && !buffers_admit(stream->call.loop, text->n))) {
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED, "too many compressed messages came at once");
+    }
+    if (stream->ended) {
+        text_empty(text);
+    }
+    stream_count(stream);
+}
+
+static void message_deliver(struct grpc_stream *stream)
+{
+    const struct text *text = &stream->in.text;
+
+    if (envelope_is_compressed(&stream->in) && !stream->compresses) {
+        end_with(stream, GRPC_INTERNAL,
+                 "grpc: compressed flag set with identity or empty encoding");
+    } else if (envelope_is_compressed(&stream->in) && text->n > 0) {
+        message_inflate(stream);
+    }
+    if (!stream->ended) {
+        stream->call.method->message(&stream->call, text->bytes != NULL ? text->bytes : "",
+                                     text->n);
+    }
 }
 
 /* Returns whether the next message may begin. */
@@ -318,16 +407,13 @@ static bool message_handle(struct grpc_stream *stream, enum envelope_event event
         if (method->unary) {
             return false;
         }
-        method->message(&stream->call, message_bytes(stream), stream->in.text.n);
+        message_deliver(stream);
+        text_empty(&stream->in.text);
         envelope_next(&stream->in);
         return true;
     case ENVELOPE_TOO_LARGE:
         end_with(stream, GRPC_RESOURCE_EXHAUSTED,
                  "grpc: received message larger than max (%zu vs. %zu)", stream->in.length, most);
-        return false;
-    case ENVELOPE_COMPRESSED:
-        end_with(stream, GRPC_INTERNAL,
-                 "grpc: compressed flag set with identity or empty encoding");
         return false;
     case ENVELOPE_NO_MEMORY:
         end_with(stream, GRPC_RESOURCE_EXHAUSTED, "out of memory");
@@ -364,7 +450,8 @@ void grpc_stream_finish(struct grpc_stream *stream)
     if (envelope_is_partial(&stream->in) || (method->unary && !envelope_is_complete(&stream->in))) {
         end_with(stream, GRPC_INTERNAL, "the call ends without a complete message");
     } else if (method->unary) {
-        method->message(&stream->call, message_bytes(stream), stream->in.text.n);
+        stream->began_us = clock_now_us();
+        message_deliver(stream);
     } else if (method->finished != NULL) {
         method->finished(&stream->call);
     } else {
@@ -383,13 +470,12 @@ void grpc_stream_time_over(struct deadline *deadline)
 
 void grpc_stream_take(struct grpc_stream *stream, size_t n)
 {
-    const struct grpc_method *method = stream->call.method;
-
     stream->taken += n;
-    assert(stream->taken <= stream->out.n);
-    stream_count(stream);
-    if (stream->taken == stream->out.n && !stream->ended && method->sent != NULL &&
-        !h2o_linklist_is_linked(&stream->noted)) {
-        h2o_linklist_insert(&stream->session->emptied, &stream->noted);
+    assert(stream->taken <= stream->message_at);
+    if (stream->taken == stream->out.n) {
+        text_empty(&stream->out);
+        stream->taken = stream->message_at = 0;
     }
+    stream_count(stream);
+    room_await(stream);
 }

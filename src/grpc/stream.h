@@ -15,8 +15,11 @@ struct grpc_stream {
     struct envelope in;
     struct text out;
     size_t taken;      /* By nghttp2, from `out` */
-    size_t message_at; /* Where the endpoint's unfinished message begins */
+    size_t message_at; /* Where the whole messages end, and the endpoint's next one begins */
     size_t counted_held, counted_unsent;
+    uint64_t began_us;    /* Of the endpoint's work on a unary call; or 0 */
+    bool compresses;      /* The client may */
+    bool wants_room;      /* Its endpoint waits for `sent` */
     bool answering;       /* nghttp2 knows of the answer */
     bool input_ended;     /* The client sends no more */
     bool receiving;       /* Counted in the session */

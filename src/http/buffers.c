@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "grpc/front.h"
+#include "http/websocket.h"
 
 #include <h2o/http2_internal.h>
 
@@ -263,6 +264,8 @@ static void connections_look(struct loop *loop, uint64_t now)
         connection->waiting = connection->unknown;
         if (connection->grpc != NULL) {
             grpc_look(connection, now);
+        } else if (connection->websocket != NULL) {
+            websocket_look(connection, now);
         }
     }
     config->http1.callbacks.foreach_request(&loop->context, request_look, NULL);
@@ -324,4 +327,20 @@ bool buffers_admit(struct loop *loop, size_t bytes)
     }
     loop->buffers.made_bytes += bytes;
     return true;
+}
+
+/* They take half of the room that is left, and always get a little. */
+bool buffers_stream_admit(struct loop *loop)
+{
+    if (loop->buffers.made_bytes < BUFFERS_LARGE_BYTES ||
+        loop->buffers.held_bytes + 2 * loop->buffers.made_bytes < budget_of(loop)) {
+        return true;
+    }
+    loop->buffers.check_ms = 0; /* At the end of this turn, when the kernel has taken its part */
+    return false;
+}
+
+void buffers_stream_count(struct loop *loop, size_t bytes)
+{
+    loop->buffers.made_bytes += bytes;
 }

@@ -30,4 +30,9 @@ void buffers_tell_cut(struct connection *connection, const char *reason);
 /* Called in each round of the loop. */
 void buffers_check(struct loop *loop);
 
+/* For streams that can wait, since one change may be copied for thousands of them: whether they may send more
+ * before the next check, and what they have sent. */
+bool buffers_stream_admit(struct loop *loop);
+void buffers_stream_count(struct loop *loop, size_t bytes);
+
 #endif

@@ -117,6 +117,7 @@ void history_read(struct watching *watching, struct hub_reading *reading)
         int status = watching_ask(watching, operation, &question->question);
         if (status != 0) {
             free(question);
+            replica_operation_free(operation);
             hub_read_failed(reading, status, 0);
         }
         return;

@@ -44,8 +44,9 @@ struct connection {
     bool surplus; /* Opened beyond connections_max */
     struct guard guard;
     struct answer_fields answer_fields;
-    bool unknown;              /* Its first bytes have yet to say whether it is gRPC's */
-    struct grpc_session *grpc; /* NULL: libh2o's */
+    bool unknown;                /* Its first bytes have yet to say whether it is gRPC's */
+    struct grpc_session *grpc;   /* NULL: libh2o's */
+    struct websocket *websocket; /* NULL: it has not become one */
     int lingering_fd; /* For linger.c: a copy of the descriptor, which outlives this one; or -1 */
     /* For watching.c */
     bool quiet;        /* The HTTP/1 request waits for changes */

@@ -2,6 +2,7 @@
 #include "http/origin.h"
 
 #include "http/respond.h"
+#include "http/websocket.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -96,7 +97,7 @@ bool origin_admit(h2o_req_t *req, struct loop *loop)
         answer_question(req, loop);
         return false;
     }
-    if (changes_nothing(req) || is_own_page(req, *origin)) {
+    if ((changes_nothing(req) && !websocket_is_wanted(req)) || is_own_page(req, *origin)) {
         return true;
     }
     snprintf(message, sizeof(message),

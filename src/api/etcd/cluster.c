@@ -19,6 +19,27 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state)
     ret_state->header = steps_header(loop, position.revision);
     ret_state->db_bytes = stats.warm_used_bytes + stats.warm_free_bytes + stats.cold_bytes;
     ret_state->db_bytes_in_use = stats.warm_used_bytes + stats.cold_live_bytes;
+    ret_state->hash = (uint32_t)(position.state_hash ^ position.state_hash >> 32);
+}
+
+const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision)
+{
+    if (revision <= 0 || (uint64_t)revision == state->header.revision) {
+        return NULL;
+    }
+    if ((uint64_t)revision > state->header.revision) {
+        return etcd_error_text(ETCD_FUTURE_REVISION);
+    }
+    return revision <= cluster_compacted()
+               ? etcd_error_text(ETCD_COMPACTED)
+               : "only the present revision has a hash: ask for revision 0";
+}
+
+int64_t cluster_compacted(void)
+{
+    const uint64_t floor = etcd_call_floor();
+
+    return floor > 0 ? (int64_t)floor : -1;
 }
 
 static struct steps *steps_of(const struct call *call)

@@ -5,12 +5,15 @@
 
 #include "api/etcd/steps.h"
 
-/* Clients choose the paths and forms of their requests by the version: three plain numbers. */
-#define ETCD_VERSION "3.5.0"
+/* Clients choose the paths and forms of their requests by the version: three plain numbers. Kubernetes asks
+ * watches for their progress only from 3.5.13 on. */
+#define ETCD_VERSION         "3.5.13"
+#define ETCD_CLUSTER_VERSION "3.5.0"
 
 struct cluster_state {
     struct etcd_header header;
     uint64_t db_bytes, db_bytes_in_use;
+    uint32_t hash; /* Equal on members that have applied the same */
     struct replica_status replica;
 };
 
@@ -18,6 +21,13 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state);
 /* The members, for the answer to one of the calls below. */
 void cluster_members(const struct call *call, struct replica_status *ret_status);
 bool cluster_is_learner(const struct cluster_state *state);
+/* Why there is no hash of that revision, for the code 11; NULL: there is one. 0 is the present. */
+const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision);
+/* The revision of the last compaction; -1: there was none. */
+int64_t cluster_compacted(void);
+
+/* Alarms follow the disk's free space. For the code 12. */
+#define CLUSTER_ALARM_REFUSAL "alarms cannot be raised by a client"
 
 /* These begin a call that is part of struct steps. */
 void cluster_list(struct call *call, bool linearizable);

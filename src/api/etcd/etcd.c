@@ -6,6 +6,7 @@
 #include "api/etcd/json_election.h"
 #include "api/etcd/json_read.h"
 #include "api/etcd/run.h"
+#include "api/etcd/sockets.h"
 #include "api/etcd/watch.h"
 #include "http/respond.h"
 
@@ -180,8 +181,12 @@ static const struct route {
     {"kv/lease/leases", &leases_type, NULL},
     {"watch", NULL, etcd_watch},
     {"cluster/member/list", &json_member_list, NULL},
+    {"cluster/member/remove", &json_member_remove, NULL},
+    {"cluster/member/promote", &json_member_promote, NULL},
     {"maintenance/status", NULL, json_status},
-    {"maintenance/alarm", NULL, json_nothing},
+    {"maintenance/alarm", NULL, json_alarm},
+    {"maintenance/hash", NULL, json_hash},
+    {"maintenance/hashkv", NULL, json_hash_kv},
     {"maintenance/defragment", NULL, json_nothing},
     {"maintenance/transfer-leadership", &json_move_leader, NULL},
     {"auth/authenticate", NULL, json_authenticate},
@@ -263,9 +268,12 @@ void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t l
             health_answer(req, loop);
         } else {
             answer_plain(req, loop, 200, "application/json",
-                         "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION
-                         "\"}");
+                         "{\"etcdserver\":\"" ETCD_VERSION
+                         "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}");
         }
+        return;
+    }
+    if (etcd_socket_accept(req, loop, path + prefix, length - prefix)) {
         return;
     }
     for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {

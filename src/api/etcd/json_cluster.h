@@ -4,10 +4,14 @@
 
 #include "api/etcd/run.h"
 
-extern const struct run_type json_member_list, json_move_leader;
+extern const struct run_type json_member_list, json_member_remove, json_member_promote,
+    json_move_leader;
 
 /* These answer the request at once. */
 void json_status(h2o_req_t *req, struct loop *loop);
+void json_alarm(h2o_req_t *req, struct loop *loop);
+void json_hash(h2o_req_t *req, struct loop *loop);
+void json_hash_kv(h2o_req_t *req, struct loop *loop);
 /* For requests that have nothing to do here. */
 void json_nothing(h2o_req_t *req, struct loop *loop);
 /* There are no users. */

@@ -1,13 +1,6 @@
-/* etcdserverpb.Lease over gRPC: see rpc_private.h.
- *
- * LeaseKeepAlive is a stream: clients renew all their leases on it, again and again. Each renewal is a call of
- * the core, and the answers leave as they come. The first failure ends the stream; clients then open another. */
+/* etcdserverpb.Lease over gRPC: see rpc_private.h. */
+#include "api/etcd/renewals.h"
 #include "api/etcd/rpc_private.h"
-
-#include <stdlib.h>
-
-#define RENEWALS_MAX     4096
-#define UNSENT_BYTES_MAX (1u << 20)
 
 static void grant_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
 {
@@ -53,127 +46,86 @@ static void leases_write(struct text *text, const struct call *call)
 
 /* ---- LeaseKeepAlive ---- */
 
-struct renewal {
-    struct steps steps; /* First */
-    struct grpc_call *call;
-    h2o_linklist_t link;
+struct keep_alive {
+    struct renewals renewals; /* First */
+    struct grpc_call *call;   /* NULL: the renewals are not open */
 };
 
-/* Of the stream. */
-struct renewals {
-    h2o_linklist_t all;
-    size_t n;
-    bool finished; /* The client sends no more */
-};
-
-static void renewal_free(struct renewal *renewal)
+static bool renewal_has_room(struct renewals *renewals)
 {
-    struct renewals *renewals = renewal->call->own;
-
-    h2o_linklist_unlink(&renewal->link);
-    renewals->n--;
-    steps_close(&renewal->steps);
-    request_leave(renewal->steps.request);
-    free(renewal);
+    return grpc_has_room(((struct keep_alive *)renewals)->call);
 }
 
-static void renewed(struct steps *steps)
+static void renewal_send(struct renewals *renewals, const struct etcd_header *header,
+                         const struct etcd_lease_answer *lease)
 {
-    struct renewal *renewal = (struct renewal *)steps;
-    struct grpc_call *call = renewal->call;
-    const struct renewals *renewals = call->own;
+    struct grpc_call *call = ((struct keep_alive *)renewals)->call;
+    struct text *text = grpc_message_begin(call);
 
-    request_take(steps->request);
-    if (steps->call.error != ETCD_OK) {
-        rpc_fail(call, steps->call.error);
+    proto_write_header(text, header);
+    proto_write_lease(text, lease);
+    grpc_message_end(call);
+}
+
+static void renewals_end(struct renewals *renewals, enum etcd_error error)
+{
+    struct grpc_call *call = ((struct keep_alive *)renewals)->call;
+
+    if (error == ETCD_OK) {
+        grpc_end(call, GRPC_OK, NULL);
     } else {
-        const struct etcd_header header = steps_header(steps->loop, steps->call.revision);
-        struct text *text = grpc_message_begin(call);
-        proto_write_header(text, &header);
-        proto_write_lease(text, &steps->call.lease);
-        grpc_message_end(call);
-    }
-    renewal_free(renewal);
-    if (renewals->finished && renewals->n == 0) {
-        grpc_end(call, 0, NULL);
+        rpc_fail(call, error);
     }
 }
 
-static void renewal_refused(struct request *request, int status)
+static struct renewals *renewals_of(struct grpc_call *call)
 {
-    struct renewal *renewal = request->own;
+    static const struct renewals_form form = {renewal_has_room, renewal_send, renewals_end};
+    struct keep_alive *own = call->own;
 
-    rpc_fail(renewal->call, etcd_call_error_of_replica(status));
-    renewal_free(renewal);
-}
-
-static void renewal_begin(struct grpc_call *call, int64_t id)
-{
-    struct renewals *renewals = call->own;
-    struct renewal *renewal = calloc(1, sizeof(*renewal));
-    int status = REPLICA_NO_MEMORY;
-    struct request *request =
-        renewal != NULL ? request_new_call(call->loop, renewal_refused, &status) : NULL;
-
-    if (request == NULL) {
-        free(renewal);
-        rpc_fail(call, etcd_call_error_of_replica(status));
-        return;
+    if (own->call == NULL) {
+        own->call = call;
+        renewals_open(&own->renewals, call->loop, &form);
     }
-    renewal->call = call;
-    h2o_linklist_insert(&renewals->all, &renewal->link);
-    renewals->n++;
-    steps_open(&renewal->steps, request, renewed);
-    etcd_call_lease_keep_alive(&renewal->steps.call, id);
-    steps_run(&renewal->steps);
+    return &own->renewals;
 }
 
 static void keep_alive_message(struct grpc_call *call, const void *bytes, size_t n)
 {
-    struct renewals *renewals = call->own;
-    struct arena none = {0};
-    struct proto_reader reader = {.arena = &none};
+    struct proto_reader reader = {0};
     int64_t id;
 
-    if (renewals->all.next == NULL) {
-        h2o_linklist_init_anchor(&renewals->all);
-    }
     proto_read_numbers(&reader, (struct etcd_bytes){bytes, n}, &id, 1);
     if (reader.code != 0) {
         grpc_end(call, reader.code, reader.fault);
-    } else if (renewals->n >= RENEWALS_MAX || grpc_unsent(call) > UNSENT_BYTES_MAX) {
-        rpc_fail(call, ETCD_BUSY);
     } else {
-        renewal_begin(call, id);
+        renewals_add(renewals_of(call), id);
     }
 }
 
 static void keep_alive_finished(struct grpc_call *call)
 {
-    struct renewals *renewals = call->own;
+    renewals_finish(renewals_of(call));
+}
 
-    renewals->finished = true;
-    if (renewals->n == 0) {
-        grpc_end(call, 0, NULL);
-    }
+static void keep_alive_sent(struct grpc_call *call)
+{
+    renewals_go_on(renewals_of(call));
 }
 
 static void keep_alive_closed(struct grpc_call *call)
 {
-    struct renewals *renewals = call->own;
-
-    while (renewals->n > 0) {
-        renewal_free(H2O_STRUCT_FROM_MEMBER(struct renewal, link, renewals->all.next));
-    }
+    renewals_close(renewals_of(call));
 }
 
 #define KEEP_ALIVE_PATH "/etcdserverpb.Lease/LeaseKeepAlive"
 
 const struct rpc_method rpc_lease_methods[] = {
     {.method = {.path = KEEP_ALIVE_PATH,
-                .own_bytes = sizeof(struct renewals),
+                .own_bytes = sizeof(struct keep_alive),
                 .message = keep_alive_message,
                 .finished = keep_alive_finished,
+                .sent = keep_alive_sent,
                 .closed = keep_alive_closed},
      .path_length = sizeof(KEEP_ALIVE_PATH) - 1},
     RPC_CALL("/etcdserverpb.Lease/LeaseGrant", grant_begin, lease_write, false),

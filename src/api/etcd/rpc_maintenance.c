@@ -26,14 +26,65 @@ static void status_message(struct grpc_call *call, const void *bytes, size_t n)
     grpc_end(call, 0, NULL);
 }
 
+/* The first field of a request. False: the call has ended. */
+static bool number_read(struct grpc_call *call, const void *bytes, size_t n, int64_t *ret_number)
+{
+    struct proto_reader reader = {0};
+
+    proto_read_numbers(&reader, (struct etcd_bytes){bytes, n}, ret_number, 1);
+    if (reader.code != 0) {
+        grpc_end(call, reader.code, reader.fault);
+    }
+    return reader.code == 0;
+}
+
+static void hash_answer(struct grpc_call *call, int64_t revision, int64_t compacted)
+{
+    struct cluster_state state;
+
+    cluster_state(call->loop, &state);
+    const char *refusal = cluster_hash_refusal(&state, revision);
+    if (refusal == NULL) {
+        struct text *text = grpc_message_begin(call);
+        proto_write_header(text, &state.header);
+        proto_put_number(text, 2, state.hash);
+        proto_put_number(text, 3, (uint64_t)compacted);
+        grpc_message_end(call);
+    }
+    grpc_end(call, refusal == NULL ? GRPC_OK : GRPC_OUT_OF_RANGE, refusal);
+}
+
+static void hash_message(struct grpc_call *call, const void *bytes, size_t n)
+{
+    (void)bytes;
+    (void)n;
+    hash_answer(call, 0, 0);
+}
+
+static void hash_kv_message(struct grpc_call *call, const void *bytes, size_t n)
+{
+    int64_t revision;
+
+    if (number_read(call, bytes, n, &revision)) {
+        hash_answer(call, revision, cluster_compacted());
+    }
+}
+
 /* A node that refuses writes for want of disk space has etcd's alarm. It ends when there is space again. */
 static void alarm_message(struct grpc_call *call, const void *bytes, size_t n)
 {
+    enum { ACTIVATE = 1 };
     struct cluster_state state;
-    struct text *text = grpc_message_begin(call);
+    int64_t action;
 
-    (void)bytes;
-    (void)n;
+    if (!number_read(call, bytes, n, &action)) {
+        return;
+    }
+    if (action == ACTIVATE) {
+        grpc_end(call, GRPC_UNIMPLEMENTED, CLUSTER_ALARM_REFUSAL);
+        return;
+    }
+    struct text *text = grpc_message_begin(call);
     cluster_state(call->loop, &state);
     proto_write_header(text, &state.header);
     if (state.replica.no_space) {
@@ -69,9 +120,11 @@ const struct rpc_method rpc_maintenance_methods[] = {
     RPC_ANSWER("/etcdserverpb.Maintenance/Status", status_message),
     RPC_ANSWER("/etcdserverpb.Maintenance/Alarm", alarm_message),
     RPC_ANSWER("/etcdserverpb.Maintenance/Defragment", defragment_message),
+    RPC_ANSWER("/etcdserverpb.Maintenance/Hash", hash_message),
+    RPC_ANSWER("/etcdserverpb.Maintenance/HashKV", hash_kv_message),
     RPC_CALL("/etcdserverpb.Maintenance/MoveLeader", move_leader_begin, NULL, false),
     RPC_FIXED("/etcdserverpb.Maintenance/Snapshot", 12,
-              "there are no snapshots in etcd's format: make a backup with GET /backup"),
+              "there are no snapshots in etcd's format: use tierkv backup, or GET /backup"),
     RPC_FIXED("/etcdserverpb.Maintenance/Downgrade", 12, "there are no downgrades"),
 };
 const size_t rpc_maintenance_n =

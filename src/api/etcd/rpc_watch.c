@@ -6,8 +6,6 @@
 #include "api/etcd/watches.h"
 #include "base/clock.h"
 
-/* With so much on its way to the client, the watches only remember their positions. */
-#define UNSENT_BYTES_MAX (256u << 10)
 /* Some clients open the next stream without a pause. So a stream lasts this long even without a leader. */
 #define LEADERLESS_MS_MIN 1000
 
@@ -47,7 +45,7 @@ static void event_write(struct text *text, const struct etcd_event *event, bool 
 
 static bool has_room(const struct watches *watches)
 {
-    return grpc_unsent(((const struct stream *)watches)->call) < UNSENT_BYTES_MAX;
+    return grpc_has_room(((const struct stream *)watches)->call);
 }
 
 static bool answer_send(struct watches *watches, const struct etcd_watch_answer *answer)

@@ -14,8 +14,6 @@
 
 #include <stdlib.h>
 
-/* How often a quiet watch tells its revision, if the client wants that. */
-#define PROGRESS_MS 60000
 /* Of the events of an answer, if the client takes fragments */
 #define FRAGMENT_BYTES_MAX (1u << 20)
 #define RELEASED_MAX       4
@@ -492,12 +490,14 @@ void watches_progress(struct watches *watches)
 
 void watches_look(struct watches *watches, uint64_t now)
 {
+    const uint32_t quiet_ms_max = watches->loop->server->options.idle_timeout_ms;
+
     if (watches->asks_again && watches->catch_up == NULL) {
         watches_progress(watches);
     }
     for (size_t i = 0; i < watches->n_buckets; i++) {
         for (struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
-            if (watch->progress_notify && now - watch->sent_ms >= PROGRESS_MS) {
+            if (watch->progress_notify && now >= watch->sent_ms + quiet_ms_max) {
                 watch->tells_progress = true;
                 turn_ask(watch);
             }

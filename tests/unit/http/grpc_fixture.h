@@ -86,7 +86,7 @@ static void fill_sent(struct grpc_call *call)
     static const char bytes[10000];
     struct own *own = call->own;
 
-    while (own->wanted > 0 && grpc_unsent(call) < 100000) {
+    while (own->wanted > 0 && grpc_has_room(call)) {
         text_add(grpc_message_begin(call), bytes, sizeof(bytes));
         grpc_message_end(call);
         own->wanted -= own->wanted < sizeof(bytes) ? own->wanted : sizeof(bytes);

@@ -1,0 +1,154 @@
+/* See renewals.h. */
+#include "api/etcd/renewals.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define RUNNING_MAX 256
+/* The ids that wait, of one stream and of all streams of a loop. Beyond either, the stream ends. */
+#define STREAM_BYTES_MAX (1u << 20)
+#define LOOP_BYTES_MAX   (8u << 20)
+
+static _Thread_local size_t loop_bytes;
+
+struct renewal {
+    struct steps steps; /* First */
+    struct renewals *renewals;
+    h2o_linklist_t link;
+};
+
+static void stream_end(struct renewals *renewals, enum etcd_error error)
+{
+    if (!renewals->ended) {
+        renewals->ended = true;
+        renewals->form->end(renewals, error);
+    }
+}
+
+static void renewal_free(struct renewal *renewal)
+{
+    h2o_linklist_unlink(&renewal->link);
+    renewal->renewals->n_running--;
+    steps_close(&renewal->steps);
+    request_leave(renewal->steps.request);
+    free(renewal);
+}
+
+static void renewed(struct steps *steps)
+{
+    struct renewal *renewal = (struct renewal *)steps;
+    struct renewals *renewals = renewal->renewals;
+
+    request_take(steps->request);
+    if (steps->call.error != ETCD_OK) {
+        stream_end(renewals, steps->call.error);
+    } else if (!renewals->ended) {
+        const struct etcd_header header = steps_header(steps->loop, steps->call.revision);
+        renewals->form->send(renewals, &header, &steps->call.lease);
+    }
+    renewal_free(renewal);
+    renewals_go_on(renewals);
+}
+
+static void renewal_refused(struct request *request, int status)
+{
+    struct renewal *renewal = request->own;
+
+    stream_end(renewal->renewals, etcd_call_error_of_replica(status));
+    renewal_free(renewal);
+}
+
+static void renewal_begin(struct renewals *renewals, int64_t id)
+{
+    struct renewal *renewal = calloc(1, sizeof(*renewal));
+    int status = REPLICA_NO_MEMORY;
+    struct request *request =
+        renewal != NULL ? request_new_call(renewals->loop, renewal_refused, &status) : NULL;
+
+    if (request == NULL) {
+        free(renewal);
+        stream_end(renewals, etcd_call_error_of_replica(status));
+        return;
+    }
+    renewal->renewals = renewals;
+    h2o_linklist_insert(&renewals->running, &renewal->link);
+    renewals->n_running++;
+    steps_open(&renewal->steps, request, renewed);
+    etcd_call_lease_keep_alive(&renewal->steps.call, id);
+    steps_run(&renewal->steps);
+}
+
+/* When half of the ids are taken, the others move to a smaller text. */
+static int64_t waiting_take(struct renewals *renewals)
+{
+    const struct text all = renewals->waiting;
+    int64_t id;
+
+    memcpy(&id, all.bytes + renewals->taken, sizeof(id));
+    renewals->taken += sizeof(id);
+    if (renewals->taken > all.n / 2) {
+        renewals->waiting = (struct text){0};
+        if (renewals->taken < all.n) {
+            text_add(&renewals->waiting, all.bytes + renewals->taken, all.n - renewals->taken);
+        }
+        renewals->taken = 0;
+        loop_bytes -= all.n - renewals->waiting.n;
+        free(all.bytes);
+    }
+    return id;
+}
+
+void renewals_go_on(struct renewals *renewals)
+{
+    if (renewals->going) {
+        return; /* A renewal was answered at once */
+    }
+    renewals->going = true;
+    while (!renewals->ended && !renewals->waiting.failed && renewals->waiting.n > 0 &&
+           renewals->n_running < RUNNING_MAX && renewals->form->has_room(renewals)) {
+        renewal_begin(renewals, waiting_take(renewals));
+    }
+    renewals->going = false;
+    if (renewals->waiting.failed) {
+        stream_end(renewals, ETCD_BUSY);
+    } else if (renewals->finished && renewals->waiting.n == 0 && renewals->n_running == 0) {
+        stream_end(renewals, ETCD_OK);
+    }
+}
+
+void renewals_add(struct renewals *renewals, int64_t id)
+{
+    const size_t before = renewals->waiting.n;
+
+    if (before - renewals->taken >= STREAM_BYTES_MAX ||
+        (before > 0 && loop_bytes >= LOOP_BYTES_MAX)) {
+        stream_end(renewals, ETCD_BUSY);
+        return;
+    }
+    text_add(&renewals->waiting, (const char *)&id, sizeof(id));
+    loop_bytes += renewals->waiting.n - before;
+    renewals_go_on(renewals);
+}
+
+void renewals_finish(struct renewals *renewals)
+{
+    renewals->finished = true;
+    renewals_go_on(renewals);
+}
+
+void renewals_open(struct renewals *renewals, struct loop *loop, const struct renewals_form *form)
+{
+    *renewals = (struct renewals){.form = form, .loop = loop};
+    h2o_linklist_init_anchor(&renewals->running);
+}
+
+void renewals_close(struct renewals *renewals)
+{
+    for (h2o_linklist_t *link = renewals->running.next, *next; link != &renewals->running;
+         link = next) {
+        next = link->next;
+        renewal_free(H2O_STRUCT_FROM_MEMBER(struct renewal, link, link));
+    }
+    loop_bytes -= renewals->waiting.n;
+    free(renewals->waiting.bytes);
+}

@@ -1,0 +1,190 @@
+/* See sockets.h.
+ *
+ * Failure: the last message says why the connection ends. */
+#include "api/etcd/sockets.h"
+
+#include "api/etcd/json_write.h"
+#include "api/etcd/renewals.h"
+#include "api/etcd/watch_json.h"
+#include "http/websocket.h"
+
+#include <stdlib.h>
+
+/* It uses either its watches or its renewals. */
+struct stream {
+    struct watches watches;
+    struct renewals renewals;
+    struct waiting_client client;
+    struct websocket *socket;
+    bool ended;
+};
+
+#define STREAM_OF(member) H2O_STRUCT_FROM_MEMBER(struct stream, member, member)
+
+/* ---- Answers ---- */
+
+/* Frees the text. */
+static void text_send(struct stream *stream, struct text *text)
+{
+    if (text->failed) {
+        websocket_end(stream->socket);
+    } else {
+        websocket_send(stream->socket, text->bytes, text->n - (text->bytes[text->n - 1] == '\n'));
+    }
+    free(text->bytes);
+}
+
+static void stream_end(struct stream *stream, int code, const char *message)
+{
+    struct text text = {0};
+
+    json_write_error(&text, code, message, true);
+    text_send(stream, &text);
+    websocket_end(stream->socket);
+    watches_close(&stream->watches);
+    stream->ended = true;
+}
+
+static void stream_fail(struct stream *stream, enum etcd_error error)
+{
+    stream_end(stream, etcd_error_code(error), etcd_error_text(error));
+}
+
+static bool watch_has_room(const struct watches *watches)
+{
+    return websocket_has_room(STREAM_OF(watches)->socket);
+}
+
+static bool watch_send(struct watches *watches, const struct etcd_watch_answer *answer)
+{
+    struct text text = {0};
+    const char *end = watch_json_answer(&text, watches->loop, answer);
+
+    if (answer->events != NULL && answer->events->n > 0) {
+        text_add(&text, answer->events->bytes, answer->events->n);
+    }
+    text_add_string(&text, end);
+    text_send(STREAM_OF(watches), &text);
+    return true;
+}
+
+static void watch_fail(struct watches *watches, enum etcd_error error)
+{
+    stream_fail(STREAM_OF(watches), error);
+}
+
+static bool renewal_has_room(struct renewals *renewals)
+{
+    return websocket_has_room(STREAM_OF(renewals)->socket);
+}
+
+static void renewal_send(struct renewals *renewals, const struct etcd_header *header,
+                         const struct etcd_lease_answer *lease)
+{
+    struct text text = {0};
+
+    text_add_string(&text, "{\"result\":");
+    json_write_header(&text, header);
+    json_write_number(&text, "ID", lease->id);
+    json_write_number(&text, "TTL", (uint64_t)lease->ttl);
+    text_add_string(&text, "}}");
+    text_send(STREAM_OF(renewals), &text);
+}
+
+static void renewal_fail(struct renewals *renewals, enum etcd_error error)
+{
+    stream_fail(STREAM_OF(renewals), error);
+}
+
+/* ---- Requests ---- */
+
+static void requests_read(struct stream *stream, const char *bytes, size_t n, bool renews)
+{
+    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct json_reader reader = {.arena = &arena};
+
+    for (size_t at = 0, used = 0; at < n && !stream->ended; at += used) {
+        json_t *object = json_read_body(&reader, bytes + at, n - at, &used);
+        const int64_t id = object != NULL && renews ? json_read_number(&reader, object, "ID") : 0;
+        if (reader.code == 0 && renews) {
+            renewals_add(&stream->renewals, id);
+        } else if (reader.code == 0) {
+            watch_json_request(&stream->watches, &reader, object);
+        }
+        if (reader.code != 0) {
+            stream_end(stream, reader.code, reader.fault);
+        }
+        json_decref(object);
+    }
+    arena_clear(&arena);
+}
+
+static void watch_message(void *own, const char *bytes, size_t n)
+{
+    requests_read(own, bytes, n, false);
+}
+
+static void renewal_message(void *own, const char *bytes, size_t n)
+{
+    requests_read(own, bytes, n, true);
+}
+
+/* ---- The stream ---- */
+
+static void client_look(struct waiting_client *client, uint64_t now_ms)
+{
+    watches_look(&STREAM_OF(client)->watches, now_ms);
+}
+
+static bool client_end(struct waiting_client *client, enum waiter_end end)
+{
+    stream_fail(STREAM_OF(client), end == WAITER_STOPPING ? ETCD_STOPPED : ETCD_NO_LEADER);
+    return true;
+}
+
+static void stream_opened(void *own, struct websocket *socket, struct loop *loop)
+{
+    static const struct watches_form watches = {&watch_json_events, watch_has_room, watch_send,
+                                                watch_fail};
+    static const struct renewals_form renewals = {renewal_has_room, renewal_send, renewal_fail};
+    static const struct waiting_client_type client = {client_look, client_end};
+    struct stream *stream = own;
+
+    stream->socket = socket;
+    watches_open(&stream->watches, loop, &watches);
+    renewals_open(&stream->renewals, loop, &renewals);
+    waiting_client_begin(loop, &stream->client, &client, UINT64_MAX);
+}
+
+static void stream_sent(void *own)
+{
+    struct stream *stream = own;
+
+    watches_go_on(&stream->watches);
+    renewals_go_on(&stream->renewals);
+}
+
+static void stream_closed(void *own)
+{
+    struct stream *stream = own;
+
+    waiting_client_end(&stream->client);
+    watches_close(&stream->watches);
+    renewals_close(&stream->renewals);
+}
+
+bool etcd_socket_accept(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
+    static const struct websocket_type watch = {sizeof(struct stream), stream_opened, watch_message,
+                                                stream_sent, stream_closed};
+    static const struct websocket_type renewal = {sizeof(struct stream), stream_opened,
+                                                  renewal_message, stream_sent, stream_closed};
+    const bool watches = h2o_memis(path, length, H2O_STRLIT("watch"));
+
+    if (!websocket_is_wanted(req) ||
+        (!watches && !h2o_memis(path, length, H2O_STRLIT("lease/keepalive")))) {
+        return false;
+    }
+    websocket_accept(req, loop, watches ? &watch : &renewal);
+    return true;
+}
