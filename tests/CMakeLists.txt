@@ -17,7 +17,7 @@ if(lib_sources)
   target_compile_definitions(testlib PRIVATE TIERKVD_PATH="${PROJECT_BINARY_DIR}/src/tierkvd")
   target_include_directories(testlib PUBLIC ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(testlib PUBLIC tierkv_client PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
-                        PkgConfig::TIERKV_JANSSON Threads::Threads resolv)
+                        PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2 Threads::Threads resolv)
 else()
   add_library(testlib INTERFACE)
   target_link_libraries(testlib INTERFACE PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
@@ -172,7 +172,7 @@ foreach(source ${unit_sources})
 endforeach()
 add_dependencies(concurrent_tests without_io_uring)
 
-set(long_tests backup_test copied_test crash_test fenced_test fitness_test forward_test founding_test full_disk_test
+set(long_tests backup_test copied_test crash_test etcd_cluster_test fenced_test fitness_test forward_test founding_test full_disk_test
                hosts_test io_uring_refused_test lease_test membership_test partition_test removed_test
                strangers_test tierbench_replay_test tierbench_run_test tiers_test versions_test watch_test)
 # Integration tests start real tierkvd processes; the programs' paths come in by definition.
@@ -288,6 +288,7 @@ if(TIERKV_FUZZ)
                           tierkv_base)
     add_dependencies(fuzzers ${name})
   endforeach()
+  target_link_options(front_fuzz PRIVATE LINKER:--wrap=loop_view_renew)
   # It sees the states of libh2o's streams, as src/http/buffers.c does.
   target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o_internal)
 endif()

@@ -102,7 +102,8 @@ static void stream_count(struct grpc_stream *stream)
     struct grpc_session *session = stream->session;
     const size_t held = sizeof(*stream) + stream->spare_class * SPARE_STEP_BYTES +
                         HTTP2_STREAM_BYTES + stream->in.text.capacity + stream->out.capacity;
-    const size_t unsent = grpc_stream_unsent(stream);
+    /* The part that has left is freed only with the rest. */
+    const size_t unsent = grpc_stream_unsent(stream) > 0 ? stream->message_at : 0;
     const bool receiving = !stream->ended && !stream->input_ended &&
                            (envelope_is_partial(&stream->in) ||
                             (stream->call.method != NULL && stream->call.method->unary));

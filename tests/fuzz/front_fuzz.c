@@ -3,7 +3,12 @@
  * or hang, and when the client is gone nothing may be left.
  *
  * The first byte chooses between plain bytes and steps. A step is an HTTP/2 frame that is
- * well-formed by itself, or an event: the client reads, time passes, the server begins to stop. */
+ * well-formed by itself, or an event: the client reads, time passes, the server begins to stop.
+ * After a G the steps go to the port of gRPC. The path /u becomes a WebSocket. */
+#include "front_streams.h"
+
+#include "grpc/front.h"
+#include "http/api.h"
 #include "http/buffers.h"
 #include "http/framing.h"
 #include "http/guard.h"
@@ -121,6 +126,13 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *request)
     case 'e':
         h2o_send_error_400(request, "Bad Request", "no", 0);
         return 0;
+    case 'u':
+        if (!websocket_is_wanted(request)) {
+            break;
+        }
+        websocket_accept(request, H2O_STRUCT_FROM_MEMBER(struct loop, context, request->conn->ctx),
+                         &echo_socket);
+        return 0;
     case 'n':
         return -1; /* The library's 404 */
     case 'l':
@@ -147,8 +159,13 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *request)
 
 /* ---- The server ---- */
 
-static struct http_server server = {
-    .options = {.idle_timeout_ms = IDLE_MS, .buffers_bytes_max = 1 << 20}, .n_loops = 1};
+static const struct http_api no_api;
+static struct http_server server = {.options = {.idle_timeout_ms = IDLE_MS,
+                                                .buffers_bytes_max = 1 << 20,
+                                                .max_body_bytes = BODY_BYTES_MAX,
+                                                .api = &no_api,
+                                                .grpc_api = &echo_api},
+                                    .n_loops = 1};
 static struct loop loop = {.server = &server};
 
 static void connection_closed(void *pointer)
@@ -159,7 +176,7 @@ static void connection_closed(void *pointer)
     free(connection);
 }
 
-static void connection_open(int fd)
+static void connection_open(int fd, bool grpc)
 {
     struct connection *connection = calloc(1, sizeof(*connection));
     h2o_socket_t *socket =
@@ -170,7 +187,11 @@ static void connection_open(int fd)
     loop.connections = connection;
     socket->on_close.cb = connection_closed;
     socket->on_close.data = connection;
-    h2o_accept(&loop.accept, socket);
+    if (grpc) {
+        grpc_begin(connection);
+    } else {
+        h2o_accept(&loop.accept, socket);
+    }
 }
 
 /* The library is not built for fuzzing: its states stand in for the places in its code. */
@@ -211,7 +232,9 @@ static void turn(void)
     h2o_evloop_run(loop.context.loop, 0);
     if (stops > 1) {
         guard_stop_go_on(&loop);
+        grpc_stop_go_on(&loop);
     }
+    grpc_turn(&loop);
     mark_states();
     buffers_check(&loop);
 }
@@ -226,6 +249,7 @@ static void connection_end(void)
     }
     /* A server stops only once; this one begins anew. */
     stops = 0;
+    grpc_close(&loop);
     loop.context.http2._graceful_shutdown_timeout.cb = NULL;
     loop.context.shutdown_requested = 0;
 }
@@ -347,6 +371,7 @@ static void step(struct client *client)
     case 14:
         if (stops++ == 0) {
             guard_stop_begin(&loop);
+            grpc_stop_begin(&loop);
         }
         break;
     default:
@@ -367,7 +392,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     setsockopt(fds[1], SOL_SOCKET, SO_SNDBUF, &kernel_bytes, sizeof(kernel_bytes));
     client.fd = fds[0];
-    connection_open(fds[1]);
+    if (mode == 'G' && grpc_open(&loop) != 0) {
+        abort();
+    }
+    connection_open(fds[1], mode == 'G');
     if (mode != '1') {
         client_send(&client, (const uint8_t *)preface, sizeof(preface) - 1);
     }

@@ -64,20 +64,12 @@ static void refuse(struct grpc_call *call, const void *bytes, size_t n)
     grpc_end(call, GRPC_INVALID_ARGUMENT, "no: 100% wrong\n");
 }
 
-/* Answers with one message of as many bytes as the request says. */
-static void big(struct grpc_call *call, const void *bytes, size_t n)
+/* Begins an answer, as a range does that is written in parts. */
+static void begin_only(struct grpc_call *call, const void *bytes, size_t n)
 {
-    const size_t wanted = strtoul(bytes, NULL, 10);
-    struct text *out = grpc_message_begin(call);
-    char *room = text_room(out, wanted);
-
     count(call);
-    if (room != NULL) {
-        memset(room, 'b', wanted);
-        out->n += wanted;
-    }
-    grpc_message_end(call);
-    grpc_end(call, 0, NULL);
+    struct text *text = grpc_message_begin(call);
+    memset(text->bytes, 0, text->n); /* If it left, it would look like an empty message */
 }
 
 /* Sends messages of 10,000 bytes, as long as few bytes wait. */
@@ -114,7 +106,7 @@ static const struct grpc_method methods[] = {
     {"/test.Test/Hold", sizeof(struct own), true, hold, NULL, NULL, closed},
     {"/test.Test/HoldAll", sizeof(struct own), false, hold, hold_finished, NULL, closed},
     {"/test.Test/Refuse", sizeof(struct own), true, refuse, NULL, NULL, closed},
-    {"/test.Test/Big", sizeof(struct own), true, big, NULL, NULL, closed},
+    {"/test.Test/Begin", sizeof(struct own), true, begin_only, NULL, NULL, closed},
     {"/test.Test/Fill", sizeof(struct own), false, fill, hold_finished, fill_sent, closed},
 };
 

@@ -36,6 +36,21 @@ struct fixture {
     bool stopping;
 };
 
+static inline void *stop_thread(void *argument)
+{
+    struct fixture *f = argument;
+
+    http_server_stop(f->server, f->drain_ms);
+    return NULL;
+}
+
+static inline void stop_begin(struct fixture *f, uint32_t drain_ms)
+{
+    f->drain_ms = drain_ms;
+    assert_int_equal(pthread_create(&f->stopper, NULL, stop_thread, f), 0);
+    f->stopping = true;
+}
+
 static inline void stop_end(struct fixture *f)
 {
     pthread_join(f->stopper, NULL);

@@ -3,21 +3,6 @@
 
 #include "frames.h"
 
-static void *stop_thread(void *argument)
-{
-    struct fixture *f = argument;
-
-    http_server_stop(f->server, f->drain_ms);
-    return NULL;
-}
-
-static void stop_begin(struct fixture *f, uint32_t drain_ms)
-{
-    f->drain_ms = drain_ms;
-    assert_int_equal(pthread_create(&f->stopper, NULL, stop_thread, f), 0);
-    f->stopping = true;
-}
-
 static void wait_refused(const struct fixture *f)
 {
     uint64_t deadline = clock_now_ms() + 60000;

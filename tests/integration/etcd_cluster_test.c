@@ -1,0 +1,230 @@
+/* What clients of gRPC see of a cluster and its failures. The tests share three nodes, in this order. */
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/port.h"
+#include "lib/protobuf.h"
+#include "lib/random.h"
+#include "lib/wait.h"
+#include "lib/watch_stream.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NODES 3
+
+static struct cluster *cluster;
+static char addresses[NODES][32];
+static struct grpc_result last; /* Of ask() */
+
+/* `number`: the request's first field. The answer is valid until the next one. */
+static struct field ask(size_t node, const char *method, uint64_t number)
+{
+    struct grpc_client *client = grpc_client_open(addresses[node]);
+    struct protobuf request = {0};
+    char path[64];
+
+    snprintf(path, sizeof(path), "/etcdserverpb.%s", method);
+    protobuf_add_number(&request, 1, number);
+    free(last.bytes);
+    last = grpc_client_unary(client, path, request.bytes, request.n);
+    grpc_client_close(client);
+    return (struct field){.bytes = last.bytes, .n = last.n};
+}
+
+static void expect_refusal(const char *method, uint64_t number, int code, const char *words)
+{
+    ask(0, method, number);
+    assert_int_equal(last.code, code);
+    assert_non_null(strstr(last.message, words));
+}
+
+static void put(size_t node, const void *value, size_t n)
+{
+    const struct http_request request = {.method = "PUT",
+                                         .address = cluster_address(cluster, node),
+                                         .path = "/key/a",
+                                         .body = value,
+                                         .body_len = n,
+                                         .follow = true,
+                                         .timeout_ms = 5000};
+
+    WAIT_UNTIL(http_status(request) == 200);
+}
+
+static bool is_listed(size_t node, const char *address)
+{
+    const struct field list = ask(node, "Cluster/MemberList", 0);
+    char url[64];
+    const size_t n = (size_t)snprintf(url, sizeof(url), "http://%s", address);
+
+    for (size_t i = 0; i < NODES; i++) {
+        const struct field listed = protobuf_field(protobuf_field(list, 2, i), 4, 0);
+        if (listed.n == n && memcmp(listed.bytes, url, n) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct watch_stream watch_open(struct grpc_client *client, const char *const *fields)
+{
+    struct watch_stream stream = {.call = grpc_client_begin(client, WATCH_PATH, fields)};
+
+    watch_stream_create(&stream, (struct watch_wish){.key = "a"});
+    assert_string_equal(watch_stream_next(&stream), "0: created");
+    return stream;
+}
+
+static void each_member_names_the_addresses_of_all(void **state)
+{
+    struct http_answer answer;
+
+    for (size_t i = 0; i < (size_t)NODES * NODES; i++) {
+        WAIT_UNTIL(is_listed(i / NODES, addresses[i % NODES]));
+    }
+    cluster_node_stop(cluster, 2);
+    cluster_node_flag(cluster, 2, "--etcd-address=third.example:2379");
+    cluster_node_run(cluster, 2);
+    WAIT_UNTIL(is_listed(0, "third.example:2379"));
+    http_run(&(struct http_request){.method = "POST",
+                                    .address = addresses[0],
+                                    .path = "/v3/cluster/member/list",
+                                    .body = "{}"},
+             &answer);
+    assert_non_null(strstr(answer.body, "\"clientURLs\":[\"http://third.example:2379\"]"));
+    http_free(&answer);
+}
+
+static void equal_states_have_equal_hashes(void **state)
+{
+    const uint64_t before = protobuf_field(ask(0, "Maintenance/HashKV", 0), 2, 0).number;
+
+    put(0, "1", 1);
+    cluster_expect_agreement(cluster);
+    const uint64_t hash = protobuf_field(ask(0, "Maintenance/Hash", 0), 2, 0).number;
+    const uint64_t revision = cluster_status_number(cluster, 0, "revision");
+    assert_int_not_equal(hash, before);
+    for (size_t i = 0; i < NODES; i++) {
+        assert_int_equal(protobuf_field(ask(i, "Maintenance/HashKV", revision), 2, 0).number, hash);
+    }
+    expect_refusal("Maintenance/HashKV", revision + 1, 11, "future revision");
+    expect_refusal("Maintenance/HashKV", revision - 1, 11, "only the present");
+}
+
+static void refusals_name_the_remedy(void **state)
+{
+    const char *const metric = "tierkv_grpc_calls_total{result=\"refused\"}";
+    const uint64_t before = http_metric(addresses[0], metric);
+
+    expect_refusal("Maintenance/Snapshot", 0, 12, "tierkv backup");
+    expect_refusal("Maintenance/Alarm", 1, 12, "cannot be raised");
+    expect_refusal("Cluster/MemberAdd", 0, 12, "--join");
+    expect_refusal("Auth/Authenticate", 0, 9, "etcdserver: authentication is not enabled");
+    assert_null(protobuf_field(ask(0, "Maintenance/Alarm", 0), 2, 0).bytes);
+    assert_int_equal(last.code, 0);
+    assert_int_equal(http_metric(addresses[0], metric), before + 4);
+}
+
+static bool leader_is_moved_to(uint64_t id)
+{
+    ask(cluster_wait_leader(cluster), "Maintenance/MoveLeader", id);
+    return last.code == 0 && protobuf_field(ask(0, "Maintenance/Status", 0), 4, 0).number == id;
+}
+
+static void a_watch_outlasts_a_move_of_the_leader(void **state)
+{
+    const size_t leader = cluster_wait_leader(cluster);
+    const struct field header =
+        protobuf_field(ask((leader + 1) % NODES, "Maintenance/Status", 0), 1, 0);
+    const uint64_t id = protobuf_field(header, 2, 0).number;
+    struct grpc_client *client = grpc_client_open(addresses[leader]);
+    struct watch_stream stream = watch_open(client, NULL);
+
+    WAIT_UNTIL(leader_is_moved_to(id));
+    put(leader, "moved", 5);
+    assert_non_null(strstr(watch_stream_next(&stream), "0: a=moved"));
+    grpc_client_close(client);
+}
+
+/* The node starts anew in the same process. Its clients must hear of that, and find it again. */
+static void a_state_transfer_ends_streams_so_that_clients_try_again(void **state)
+{
+    static char value[512 << 10];
+    const size_t leader = cluster_wait_leader(cluster), behind = (leader + 1) % NODES;
+    struct grpc_client *client = grpc_client_open(addresses[behind]);
+    struct watch_stream stream = watch_open(client, NULL);
+
+    random_text(1, value, sizeof(value));
+    cluster_node_signal(cluster, behind, SIGSTOP);
+    for (int i = 0; i < 48; i++) {
+        put(leader, value, sizeof(value));
+    }
+    const uint64_t missed = cluster_status_number(cluster, leader, "applied_index") - 24;
+    WAIT_UNTIL((put(leader, "more", 4),
+                cluster_status_number(cluster, leader, "raft.first_log_index") > missed));
+    cluster_node_signal(cluster, behind, SIGCONT);
+    assert_int_equal(grpc_client_wait(stream.call).code, 14);
+    WAIT_UNTIL(!grpc_client_run(client, 10));
+    assert_true(grpc_client_is_sent_away(client));
+    grpc_client_close(client);
+    cluster_wait_logged(cluster, behind, "state received", 1);
+    cluster_node_wait_ready(cluster, behind);
+    cluster_expect_agreement(cluster);
+    client = grpc_client_open(addresses[behind]);
+    stream = watch_open(client, NULL);
+    put(leader, "after", 5);
+    assert_non_null(strstr(watch_stream_next(&stream), "0: a=after"));
+    grpc_client_close(client);
+}
+
+/* The Go client gives up a watch after "no leader", and tries again after any other text. */
+static void without_a_leader_only_those_who_ask_are_told_to_give_up(void **state)
+{
+    static const char *const needs_leader[] = {"hasleader", "true", NULL};
+    const size_t leader = cluster_wait_leader(cluster);
+    struct grpc_client *client = grpc_client_open(addresses[leader]);
+    const struct watch_stream strict = watch_open(client, needs_leader);
+    const struct watch_stream patient = watch_open(client, NULL);
+
+    cluster_node_kill(cluster, (leader + 1) % NODES);
+    cluster_node_kill(cluster, (leader + 2) % NODES);
+    struct grpc_result result = grpc_client_wait(strict.call);
+    assert_string_equal(result.message, "etcdserver: no leader");
+    result = grpc_client_wait(patient.call);
+    assert_int_equal(result.code, 14);
+    assert_string_not_equal(result.message, "etcdserver: no leader");
+    assert_non_null(protobuf_field(ask(leader, "Maintenance/Status", 0), 8, 0).bytes);
+    grpc_client_close(client);
+    cluster_stop(cluster);
+}
+
+static int nodes_start(void **state)
+{
+    static const char *const flags[] = {"--log-cache-bytes=1MiB", "--log-retained-bytes=0",
+                                        "--flush-interval=50ms", NULL};
+    char listen[160];
+
+    cluster = cluster_new(NODES, flags);
+    for (size_t i = 0; i < NODES; i++) {
+        snprintf(addresses[i], sizeof(addresses[i]), "127.0.0.1:%u", port_free());
+        snprintf(listen, sizeof(listen), "--etcd-listen=%s", addresses[i]);
+        cluster_node_flag(cluster, i, listen);
+        cluster_node_run(cluster, i);
+    }
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_member_names_the_addresses_of_all),
+        cmocka_unit_test(equal_states_have_equal_hashes),
+        cmocka_unit_test(refusals_name_the_remedy),
+        cmocka_unit_test(a_watch_outlasts_a_move_of_the_leader),
+        cmocka_unit_test(a_state_transfer_ends_streams_so_that_clients_try_again),
+        cmocka_unit_test(without_a_leader_only_those_who_ask_are_told_to_give_up),
+    };
+    return cmocka_run_group_tests(tests, nodes_start, cluster_teardown);
+}
