@@ -433,6 +433,7 @@ static int apply_commands(struct state *state, struct command_entry_view view,
         effects_command(&state->effects, i);
         struct state_result result;
         error = apply_command(state, &command, &result);
+        effects_order(&state->effects, command.type);
         if (error == 0 && results != NULL && i < n_results) {
             results[i] = result;
         } else {

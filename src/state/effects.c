@@ -2,6 +2,7 @@
 #include "state/effects.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 static void change_keep(struct effects *effects, const struct tiers_record *record)
 {
@@ -72,6 +73,24 @@ void effects_begin(struct effects *effects, struct command_entry_view entry)
     if (observe != effects->observes) {
         effects->observes = observe;
         tiers_apply_observe(effects->tiers, observe ? changed : NULL, effects);
+    }
+}
+
+static int records_compare(const void *a, const void *b)
+{
+    const struct tiers_record *x = *(const struct tiers_record *const *)a;
+    const struct tiers_record *y = *(const struct tiers_record *const *)b;
+    int order = memcmp(tiers_record_key(x), tiers_record_key(y),
+                       x->key_len < y->key_len ? x->key_len : y->key_len);
+    return order != 0 ? order : (int)x->key_len - (int)y->key_len;
+}
+
+/* No operation names the keys that end with a lease, so they come in their own order. */
+void effects_order(struct effects *effects, enum command_type type)
+{
+    size_t n = effects->n_changes - effects->n_before;
+    if (n > 1 && (type == COMMAND_LEASE_END || type == COMMAND_NAMING)) {
+        qsort(effects->changes + effects->n_before, n, sizeof(*effects->changes), records_compare);
     }
 }
 

@@ -16,6 +16,7 @@ struct effects {
     struct outcome outcome;
     const struct tiers_record **changes;
     size_t n_changes, capacity;
+    size_t n_before; /* Changes of earlier commands */
     bool changes_lost;
 };
 
@@ -27,7 +28,10 @@ void effects_begin(struct effects *effects, struct command_entry_view entry);
 static inline void effects_command(struct effects *effects, size_t command)
 {
     effects->command = (uint32_t)command;
+    effects->n_before = effects->n_changes;
 }
+/* After a command of that type: its changes get the order in which the history tells them. */
+void effects_order(struct effects *effects, enum command_type type);
 void effects_end(struct effects *effects, uint64_t revision, struct state_effects *ret_effects);
 
 #endif

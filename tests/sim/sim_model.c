@@ -222,10 +222,11 @@ static void lease_end(struct sim_model *model, uint64_t id)
     if (lease == NULL) {
         return;
     }
-    for (size_t i = model->n_keys; i > 0; i--) {
-        struct tiers_claims *claims = &model->keys[i - 1].claims;
+    for (size_t left = model->n_keys; left > 0; left--) {
+        const size_t i = model->n_keys - left;
+        struct tiers_claims *claims = &model->keys[i].claims;
         if (claims->lease == id || (claims->holder == id && lease->deletes)) {
-            key_delete(model, i - 1);
+            key_delete(model, i);
         } else if (claims->holder == id) {
             claims->holder = claims->lock_token = 0;
         }
@@ -335,7 +336,7 @@ static uint32_t op_carry_out(struct sim_model *model, const struct command_op *o
     case COMMAND_OP_DELETE_RANGE:
         end = range_end(model, op, &first);
         for (size_t i = end; i > first; i--) {
-            key_delete(model, i - 1);
+            key_delete(model, first);
         }
         return (uint32_t)(end - first);
     default:

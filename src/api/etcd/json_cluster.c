@@ -140,12 +140,14 @@ void json_alarm(h2o_req_t *req, struct loop *loop)
         return;
     }
     cluster_state(loop, &state);
-    json_write_header(&text, &state.header);
-    if (state.replica.no_space) {
-        text_add_string(&text, ",\"alarms\":[");
-        json_write_object_begin(&text, "memberID", state.header.member_id);
-        text_add_string(&text, ",\"alarm\":\"NOSPACE\"}]");
+    if (!state.replica.no_space) {
+        json_nothing(req, loop);
+        return;
     }
+    json_write_header(&text, &state.header);
+    text_add_string(&text, ",\"alarms\":[");
+    json_write_object_begin(&text, "memberID", state.header.member_id);
+    text_add_string(&text, ",\"alarm\":\"NOSPACE\"}]");
     object_send(req, loop, &text);
 }
 
