@@ -31,6 +31,9 @@ int grpc_open(struct loop *loop)
     if (front->callbacks == NULL || nghttp2_option_new(&front->options) != 0) {
         return -1;
     }
+    /* etcd's clients send a whole URL as :authority, which HTTP's rules forbid. No field is passed on from here, and
+     * stream.c checks those that count. */
+    nghttp2_option_set_no_http_messaging(front->options, 1);
     nghttp2_option_set_no_closed_streams(front->options, 1);
     nghttp2_option_set_stream_reset_rate_limit(front->options, RESETS_BURST, RESETS_PER_S_MAX);
     return 0;

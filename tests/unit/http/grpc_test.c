@@ -156,6 +156,21 @@ static void a_wrong_call_is_refused_and_the_connection_goes_on(void **state)
     grpc_client_close(client);
 }
 
+static void any_authority_is_accepted(void **state)
+{
+    static const char *const sent_by_etcdctl[] = {"http://127.0.0.1:2379", "#initially=[a:1;b:2]",
+                                                  ""};
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+
+    for (size_t i = 0; i < sizeof(sent_by_etcdctl) / sizeof(sent_by_etcdctl[0]); i++) {
+        struct grpc_client_call *call =
+            begin_with(client, "/test.Test/Echo", ":authority", sent_by_etcdctl[i]);
+        grpc_client_send(call, "a", 1, true);
+        expect_message(call, "a");
+    }
+    grpc_client_close(client);
+}
+
 static void send_gzip(struct grpc_client_call *call, char *text)
 {
     uint8_t message[256] = {1};
@@ -304,6 +319,7 @@ int main(void)
         TEST(streams_go_both_ways),
         TEST(messages_may_be_cut_anywhere),
         TEST(a_wrong_call_is_refused_and_the_connection_goes_on),
+        TEST(any_authority_is_accepted),
         TEST(compressed_messages_have_the_limit_of_plain_ones),
         TEST(a_stream_waits_for_its_reader),
         TEST(a_deadline_ends_a_call_without_half_an_answer),
