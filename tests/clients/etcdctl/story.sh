@@ -64,6 +64,8 @@ says '^vote/[0-9a-f]+ me' begins 2 elect vote me
 says '(started, n[012].*){3}' ours member list
 says '(is healthy.*){3}status 0' all endpoint health
 says 'false, false.*false, false.*true, false' all endpoint status
+says '(http://127.0.0.1:[0-9]+, [0-9a-f]+, 3\.5.*){3}status 0' ours endpoint status --cluster
+says '(http://127.0.0.1:[0-9]+, [0-9]+.*){3}status 0' ours endpoint hashkv --cluster
 says 'Finished defragmenting' ours defrag
 same alarm list
 same alarm disarm
