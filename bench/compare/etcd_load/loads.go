@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"log"
@@ -95,39 +96,51 @@ func follow(watch clientv3.WatchChan, revision int64, unseen []sync.WaitGroup) {
 	log.Fatal("a watch has ended")
 }
 
-// fill writes all keys, or those that come before the server has no space. It repeats other failures for two
-// minutes, and counts them.
+// commit tries a transaction for a minute, and counts the repeats.
+func commit(client *clientv3.Client, ops []clientv3.Op, repeated *int64) error {
+	patience, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		_, err := client.Txn(patience).Then(ops...).Commit()
+		if err == nil || err == rpctypes.ErrNoSpace || patience.Err() != nil {
+			return err
+		}
+		atomic.AddInt64(repeated, 1)
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// fill writes all keys. After a failure it still reports how far it came.
 func fill() {
-	batch := int64(1 + (512<<10)/(*valueBytes+4200)) // etcd takes 128 operations and 1.5 MiB
+	const batch = 8 // etcd keeps its last 5,000 transactions in memory
 	var stored, repeated int64
+	failures := make(chan error, *inFlight)
 	measure(func() int64 {
 		repeat(func(client *clientv3.Client, i int64) bool {
 			var ops []clientv3.Op
 			for key := i * batch; key < (i+1)*batch && key < *keys; key++ {
 				ops = append(ops, clientv3.OpPut(keyOf(key), string(valueOf(key))))
 			}
-			for began := time.Now(); len(ops) > 0; time.Sleep(100 * time.Millisecond) {
-				switch _, err := client.Txn(ctx).Then(ops...).Commit(); {
-				case err == nil:
-					atomic.AddInt64(&stored, int64(len(ops)))
-					return true
-				case err == rpctypes.ErrNoSpace:
-					return false
-				case time.Since(began) > 2*time.Minute:
-					log.Fatal(err)
-				}
-				atomic.AddInt64(&repeated, 1)
+			if len(ops) == 0 || len(failures) > 0 {
+				return false
 			}
-			return false
+			if err := commit(client, ops, &repeated); err != nil {
+				failures <- err
+				return false
+			}
+			atomic.AddInt64(&stored, int64(len(ops)))
+			return true
 		})
 		return stored
 	})
 	fmt.Println("repeated", repeated)
+	close(failures)
+	must(<-failures)
 }
 
 // check counts the keys of fill, and then compares the values of random ones.
 func check() {
-	const part = 100000
+	const part = 5000
 	var count int64
 	for first := int64(0); first < *keys; first += part {
 		answer, err := clients[0].Get(ctx, keyOf(first), clientv3.WithRange(keyOf(first+part)), clientv3.WithCountOnly())

@@ -55,6 +55,8 @@ func repeat(step func(client *clientv3.Client, i int64) bool) (steps int64) {
 
 // repeatTimed repeats step for the duration.
 func repeatTimed(step func(client *clientv3.Client, i int64)) (steps int64) {
+	// The client would wait for ever for a server that is gone.
+	time.AfterFunc(*duration+time.Minute, func() { log.Fatal("the server does not answer") })
 	end := time.Now().Add(*duration)
 	return repeat(func(client *clientv3.Client, i int64) bool {
 		step(client, i)
