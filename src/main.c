@@ -70,9 +70,10 @@ struct node {
     struct feed *feed; /* From the replica to the server */
     struct dns_service dns;
     struct joining joining;
+    char consul_listen[300];
     char http_listen[300], raft_listen[300];  /* With the port that was chosen if it was 0 */
     char etcd_listen[300], etcd_address[256]; /* Empty: there is no gRPC */
-    struct listeners http_reserved, raft_reserved, etcd_reserved;
+    struct listeners http_reserved, raft_reserved, etcd_reserved, consul_reserved;
     uint32_t connections_max;
     struct tiers_cost_tiers tier_prices, tier_latencies;
     struct memory_budget memory;
@@ -269,6 +270,11 @@ static int addresses_open(struct node *node)
                      &node->raft_reserved, error_text) != 0) {
         return fail_start("peers cannot be served", error_text);
     }
+    if (*config->consul_listen != '\0' &&
+        address_open(config->consul_listen, node->consul_listen, sizeof(node->consul_listen),
+                     &node->consul_reserved, error_text) != 0) {
+        return fail_start("clients of Consul cannot be served", error_text);
+    }
     if (*config->etcd_listen != '\0' &&
         address_open(config->etcd_listen, node->etcd_listen, sizeof(node->etcd_listen),
                      &node->etcd_reserved, error_text) != 0) {
@@ -409,6 +415,7 @@ static int http_open(struct node *node)
     const struct http_server_options options = {
         .listen = node->http_listen,
         .etcd_listen = node->etcd_listen,
+        .second_listen = node->consul_listen,
         .loops = http_loops(node),
         .connections_max = node->connections_max,
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
@@ -438,8 +445,12 @@ static int http_open(struct node *node)
     }
     listeners_close(&node->http_reserved);
     listeners_close(&node->etcd_reserved);
+    listeners_close(&node->consul_reserved);
     if (*node->etcd_listen != '\0') {
         log_info("clients of etcd are served", LOG_TEXT("etcd", node->etcd_listen));
+    }
+    if (*node->consul_listen != '\0') {
+        log_info("clients of Consul are served", LOG_TEXT("consul", node->consul_listen));
     }
     return 0;
 }
@@ -517,6 +528,7 @@ static int node_close(struct node *node)
     listeners_close(&node->http_reserved);
     listeners_close(&node->raft_reserved);
     listeners_close(&node->etcd_reserved);
+    listeners_close(&node->consul_reserved);
     node->http = NULL;
     node->feed = NULL;
     node->backups = NULL;

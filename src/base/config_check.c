@@ -77,14 +77,15 @@ static int etcd_check(struct config_objection *objection, const struct config *c
 }
 
 /* It may be every address of this machine: nobody is told where it is. */
-static int dns_check(struct config_objection *objection, const struct config *config)
+/* Of a listener that may be left out. */
+static int listen_check(struct config_objection *objection, enum config_setting setting,
+                        const char *listen)
 {
     struct address address;
-    return *config->dns_listen == '\0' || address_parse(config->dns_listen, &address)
+    return *listen == '\0' || address_parse(listen, &address)
                ? 0
-               : refuse(objection, CONFIG_SETTING_dns_listen,
-                        "\"%s\" must be HOST:PORT, with an IPv6 address in brackets",
-                        config->dns_listen);
+               : refuse(objection, setting,
+                        "\"%s\" must be HOST:PORT, with an IPv6 address in brackets", listen);
 }
 
 /* It is a label in DNS. */
@@ -187,7 +188,9 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                         CONFIG_SETTING_http_address, config->http_address) != 0 ||
         addresses_check(objection, CONFIG_SETTING_raft_listen, config->raft_listen,
                         CONFIG_SETTING_raft_address, config->raft_address) != 0 ||
-        etcd_check(objection, config) != 0 || dns_check(objection, config) != 0) {
+        etcd_check(objection, config) != 0 ||
+        listen_check(objection, CONFIG_SETTING_consul_listen, config->consul_listen) != 0 ||
+        listen_check(objection, CONFIG_SETTING_dns_listen, config->dns_listen) != 0) {
         return -1;
     }
     if (config->heartbeat * 2 > config->election_timeout) {

@@ -59,6 +59,9 @@
       "HOST:PORT where this node answers DNS queries for services; if empty, it answers none.",    \
       "Set it, for example to 127.0.0.1:8600, if programs find services by names such as "         \
       "web.service.consul.")                                                                       \
+    X(text, consul_listen, "", 0, 255, NETWORK, MORE,                                              \
+      "A second HOST:PORT that serves the same as http-listen; if empty, there is none.",          \
+      "Set it, for example to 127.0.0.1:8500, if clients of Consul expect their usual port.")      \
     X(text, datacenter, "dc1", 1, 63, NETWORK, MORE,                                               \
       "Name of the data centre, for clients of Consul and in DNS. The same on all nodes.",         \
       "Set it if clients name the data centre of a Consul that this cluster replaces.")            \

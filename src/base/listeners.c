@@ -199,10 +199,14 @@ int listeners_bind(const char *listen, bool shared, struct listeners *ret_listen
 
 int listeners_listen(const struct listeners *shared, int backlog, struct listeners *ret_listeners)
 {
-    struct listeners listeners = {.shared = shared->shared, .ipv6_only = shared->ipv6_only};
+    struct listeners listeners = {.shared = shared->shared};
     for (size_t i = 0; i < shared->n; i++) {
         union socket_name name = {.v6 = {0}};
         socklen_t length = sizeof(name);
+        int ipv6_only = 0; /* The sockets may be those of several names */
+        socklen_t size = sizeof(ipv6_only);
+        (void)getsockopt(shared->fds[i], IPPROTO_IPV6, IPV6_V6ONLY, &ipv6_only, &size);
+        listeners.ipv6_only = ipv6_only != 0;
         if (getsockname(shared->fds[i], &name.any, &length) != 0 ||
             listener_add(&listeners, &name, false) != 0 || listen(listeners.fds[i], backlog) != 0) {
             int error = errno;

@@ -151,6 +151,30 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 
 /* ---- Listening ---- */
 
+/* Adds the sockets of the second address to those of the first. */
+static int second_bind(const char *listen, struct listeners *reserved, char *error_text,
+                       size_t error_text_size)
+{
+    struct listeners second;
+
+    if (listen == NULL || *listen == '\0') {
+        return 0;
+    }
+    if (listeners_bind(listen, true, &second, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (reserved->n + second.n > LISTENERS_MAX) {
+        snprintf(error_text, error_text_size, "cannot listen on %s: more than %d addresses in all",
+                 listen, LISTENERS_MAX);
+        listeners_close(&second);
+        return -1;
+    }
+    for (size_t i = 0; i < second.n; i++) {
+        reserved->fds[reserved->n++] = second.fds[i];
+    }
+    return 0;
+}
+
 /* Each loop has its own sockets. The kernel spreads the connections over them. */
 static int open_loops(struct http_server *server, char *error_text, size_t error_text_size)
 {
@@ -159,6 +183,7 @@ static int open_loops(struct http_server *server, char *error_text, size_t error
     int result = -1;
 
     if (listeners_bind(server->options.listen, true, &reserved, error_text, error_text_size) != 0 ||
+        second_bind(server->options.second_listen, &reserved, error_text, error_text_size) != 0 ||
         (*etcd_listen != '\0' &&
          listeners_bind(etcd_listen, true, &etcd_reserved, error_text, error_text_size) != 0)) {
         goto out;

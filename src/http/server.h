@@ -22,10 +22,11 @@ struct http_server;
 #define CONNECTIONS_SPARE 64
 
 struct http_server_options {
-    const char *listen;      /* host:port; IPv6 addresses in brackets; port 0: the system chooses */
-    const char *etcd_listen; /* For gRPC and HTTP/1, in the same form; NULL or empty: none */
-    unsigned loops;          /* Threads; at least 1 */
-    uint32_t connections_max;        /* Over all loops; more get 503 */
+    const char *listen; /* host:port; IPv6 addresses in brackets; port 0: the system chooses */
+    const char *second_listen; /* Serves the same; read only at the start. NULL or empty: none */
+    const char *etcd_listen;   /* For gRPC and HTTP/1, in the same form; NULL or empty: none */
+    unsigned loops;            /* Threads; at least 1 */
+    uint32_t connections_max;  /* Over all loops; more get 503 */
     uint32_t requests_in_flight_max; /* Per loop, waiting for Raft or a disk; more get 503 */
     uint32_t watches_max;            /* Requests that wait for changes, over all loops; then 429 */
     uint32_t leaderless_ms_max;      /* Without a leader for this time, such requests end */
