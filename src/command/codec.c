@@ -68,7 +68,8 @@ static bool op_of_id(enum command_type type, const struct command_op *op)
     }
     switch (type) {
     case COMMAND_LEASE_SET:
-        return op->flags > 0 && op->expires_ms <= COMMAND_LEASE_DELETES &&
+        return op->flags > 0 &&
+               op->expires_ms >> COMMAND_LEASE_DELAY_SHIFT <= COMMAND_LEASE_DELAY_MS_MAX &&
                op->value_len <= COMMAND_LEASE_TEXT_MAX;
     case COMMAND_LEASE_LEFT:
         return op->value_len == 0 && op->expires_ms == 0;
@@ -97,9 +98,12 @@ static bool op_of_txn(const struct command_op *op)
                ((op->options & COMMAND_KEEP_LEASE) == 0 || op->lease == 0) &&
                ((op->options & COMMAND_KEEP_FLAGS) == 0 || op->flags == 0);
     case COMMAND_OP_LOCK:
-        return (op->options & ~(COMMAND_KEEP_FLAGS | COMMAND_LOCK_ENDS)) == 0 && op->lease != 0;
+        return (op->options & ~(COMMAND_KEEP_FLAGS | COMMAND_LOCK_ENDS | COMMAND_HOLDER_CHECKED)) ==
+                   0 &&
+               op->lease != 0;
     case COMMAND_OP_UNLOCK:
-        return (op->options & ~COMMAND_KEEP_FLAGS) == 0 && op->lease != 0;
+        return (op->options & ~(COMMAND_KEEP_FLAGS | COMMAND_HOLDER_CHECKED)) == 0 &&
+               op->lease != 0;
     case COMMAND_OP_DELETE:
         return op_bare(op);
     case COMMAND_OP_DELETE_RANGE:

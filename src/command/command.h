@@ -115,6 +115,8 @@ enum command_option {
     COMMAND_KEEP_FLAGS = 2, /* The key keeps the flags that it has */
     COMMAND_KEEP_LEASE = 4, /* The key keeps its lease */
     COMMAND_LOCK_ENDS = 8,  /* The locked key ends with its holder */
+    /* Earlier operations change the holder. So the proposer has checked it, and guards the key */
+    COMMAND_HOLDER_CHECKED = 16,
 };
 
 /* What a guard compares, and how. An absent key has 0 everywhere, and so has a lock whose lease is
@@ -131,8 +133,14 @@ enum command_comparison { COMMAND_EQUAL, COMMAND_NOT_EQUAL, COMMAND_LESS, COMMAN
 #define COMMAND_GUARD(field, comparison) ((uint8_t)((field) | (comparison) << 4))
 #define COMMAND_ANY_NUMBER               UINT64_MAX
 
-/* What happens to the keys that a lease holds as locks, when it ends. */
-enum command_lease { COMMAND_LEASE_RELEASES = 0, COMMAND_LEASE_DELETES = 1 };
+/* The kind of a lease: a sum of these, and of a session's lock delay. */
+enum command_lease {
+    COMMAND_LEASE_RELEASES = 0, /* The keys that it holds stay when it ends */
+    COMMAND_LEASE_DELETES = 1,  /* They end with it */
+    COMMAND_LEASE_SESSION = 2,  /* Its beginning and its end take a revision. See state/session.h */
+};
+#define COMMAND_LEASE_DELAY_SHIFT  2 /* Of the lock delay in ms */
+#define COMMAND_LEASE_DELAY_MS_MAX 60000
 
 struct command_op {
     enum command_op_type type;

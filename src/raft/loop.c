@@ -83,6 +83,9 @@ static void lease_changed(void *context, const struct state_lease *lease)
     if (lease->left_ms == 0) {
         locks_lease_ended(replica, lease->id);
     }
+    if (lease->is_session && lease->left_ms <= STATE_LEASE_ENDS) {
+        releases_wake(&replica->releases);
+    }
 }
 
 static void compacted(void *context, uint64_t revision)
@@ -389,6 +392,7 @@ static void turn_settle(struct replica *replica)
     change_advance(replica);
     propose_resume(replica);
     forward_turn(replica);
+    releases_turn(replica);
     propose_pump(replica);
     lease_settle(&replica->lease, &replica->driver);
     catch_up_check(replica);
@@ -456,6 +460,7 @@ static void begin_stop(struct replica *replica)
     }
     take_operations(replica);
     leases_forget(replica, REPLICA_SHUTDOWN);
+    releases_close(&replica->releases);
     locks_forget(replica);
     propose_abandon(replica, REPLICA_SHUTDOWN);
     ask_abandon(replica, REPLICA_SHUTDOWN);

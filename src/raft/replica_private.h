@@ -26,6 +26,7 @@
 #include "raft/peers/identity.h"
 #include "raft/propose.h"
 #include "raft/queue.h"
+#include "raft/releases.h"
 #include "raft/replica.h"
 #include "raft/status.h"
 #include "raft/transfer/transfer.h"
@@ -71,6 +72,7 @@ struct replica {
     struct fitness fitness;       /* Whether this node can take writes */
     struct leases leases;         /* How long the leases of keys still last */
     struct locks locks;           /* Writes that wait for a lock */
+    struct releases releases;     /* Keys of sessions that have ended */
 
     struct changes changes;       /* Changes of the membership */
     struct own_member own_member; /* This node's row in the member table */

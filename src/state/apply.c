@@ -332,6 +332,7 @@ static int apply_command(struct state *state, struct command_view *command,
 {
     *ret_result = (struct state_result){0};
     store_command(&state->store);
+    state->store.time_ms = command->time_ms;
     if (command->type > COMMAND_LEVEL && state->level == 0) {
         ret_result->status = STATE_TOO_EARLY;
         ret_result->revision = state->store.revision;

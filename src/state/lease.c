@@ -2,6 +2,7 @@
 #include "state/lease.h"
 
 #include "command/little_endian.h"
+#include "state/session.h"
 
 #include <endian.h>
 #include <string.h>
@@ -41,6 +42,20 @@ static int rows_scan(struct store *store, enum store_row row, uint64_t first, ui
 
 /* ---- Leases ---- */
 
+static void kind_read(uint64_t kind, struct state_lease *lease)
+{
+    lease->deletes = (kind & COMMAND_LEASE_DELETES) != 0;
+    lease->is_session = (kind & COMMAND_LEASE_SESSION) != 0;
+    lease->delay_ms = kind >> COMMAND_LEASE_DELAY_SHIFT;
+}
+
+static uint64_t kind_of(const struct state_lease *lease)
+{
+    return (lease->deletes ? COMMAND_LEASE_DELETES : 0u) |
+           (lease->is_session ? COMMAND_LEASE_SESSION : 0u) |
+           lease->delay_ms << COMMAND_LEASE_DELAY_SHIFT;
+}
+
 static int lease_read(const struct tiers_row *row, struct state_lease *ret_lease)
 {
     const unsigned char *value = row->value;
@@ -50,9 +65,9 @@ static int lease_read(const struct tiers_row *row, struct state_lease *ret_lease
     *ret_lease = (struct state_lease){.id = row_number(row->key),
                                       .ttl_ms = little_endian_get(value, 8),
                                       .left_ms = little_endian_get(value + 8, 8),
-                                      .deletes = little_endian_get(value + 16, 8) != 0,
                                       .text = value + ROW_BYTES,
                                       .text_len = row->value_len - ROW_BYTES};
+    kind_read(little_endian_get(value + 16, 8), ret_lease);
     return 0;
 }
 
@@ -62,7 +77,7 @@ static int row_write(struct store *store, const struct state_lease *lease)
     struct row_key key = row_key(STORE_ROW_LEASE, lease->id);
     little_endian_put(value, lease->ttl_ms, 8);
     little_endian_put(value + 8, lease->left_ms, 8);
-    little_endian_put(value + 16, lease->deletes, 8);
+    little_endian_put(value + 16, kind_of(lease), 8);
     if (lease->text_len > 0) {
         memcpy(value + ROW_BYTES, lease->text, lease->text_len);
     }
@@ -124,13 +139,16 @@ int lease_set(struct store *store, const struct command_op *op, struct state_lea
     *ret_lease = (struct state_lease){.id = command_id_decode(op->key),
                                       .ttl_ms = op->flags,
                                       .left_ms = op->flags,
-                                      .deletes = op->expires_ms == COMMAND_LEASE_DELETES,
                                       .text = op->value,
                                       .text_len = op->value_len};
+    kind_read(op->expires_ms, ret_lease);
     int error = store_lease_exists(store, ret_lease->id, &exists);
     *ret_status = exists ? STATE_LEASE_EXISTS : 0;
     if (error != 0 || exists) {
         return error;
+    }
+    if (ret_lease->is_session) {
+        (void)store_revision(store);
     }
     error = store_bind(store);
     return error == 0 ? row_write(store, ret_lease) : error;
@@ -185,12 +203,18 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
     struct tiers_meta meta;
     struct tiers_claims claims = {0};
     int error = tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims);
-    if (error == 0 &&
-        (claims.lease == lease->id || (claims.holder == lease->id && lease->deletes))) {
+    bool holds = claims.holder == lease->id;
+    if (error == 0 && holds && lease->delay_ms > 0) {
+        error = session_delay_begin(store, key, key_len, lease->delay_ms);
+    }
+    if (error == 0 && (claims.lease == lease->id || (holds && lease->deletes))) {
         bool existed;
         return store_delete(store, key, key_len, &existed);
     }
     /* The key stays. Its holder is over, so the lock is free. */
+    if (error == 0 && holds && lease->is_session) {
+        error = session_orphan_add(store, lease->id, key, key_len);
+    }
     unsigned char row[STORE_ROW_KEY_BYTES];
     store_row_key(STORE_ROW_LEASE_KEY, lease->id, key, key_len, row);
     return error == 0 || error == TIERS_NOT_FOUND ? store_row_delete(store, row, sizeof(row))
@@ -203,9 +227,20 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
     struct store_keys keys = {0};
     unsigned char text[COMMAND_LEASE_TEXT_MAX];
     int error = lease_get(store, id, &lease, text);
-    *ret_status = error == TIERS_NOT_FOUND ? STATE_NO_LEASE : 0;
+    *ret_status = 0;
+    if (error == TIERS_NOT_FOUND) {
+        bool has_orphans;
+        error = session_has_orphans(store, id, &has_orphans);
+        *ret_lease = (struct state_lease){.id = id};
+        *ret_status = has_orphans ? STATE_MORE : STATE_NO_LEASE;
+        return error;
+    }
+    if (error == 0 && lease.is_session) {
+        (void)store_revision(store);
+        error = session_delays_sweep(store);
+    }
     if (error != 0) {
-        return error == TIERS_NOT_FOUND ? 0 : error;
+        return error;
     }
     int more = lease_keys(store, id, key_collect, &keys);
     error = more < 0 ? more : 0;
@@ -215,7 +250,8 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
         error = key_end(store, &lease, key, key_len);
     }
     store_keys_free(&keys);
-    *ret_lease = (struct state_lease){.id = id, .left_ms = more > 0 ? STATE_LEASE_ENDS : 0};
+    *ret_lease = (struct state_lease){
+        .id = id, .is_session = lease.is_session, .left_ms = more > 0 ? STATE_LEASE_ENDS : 0};
     if (error == 0 && more > 0) {
         *ret_status = STATE_MORE;
         lease.left_ms = STATE_LEASE_ENDS;

@@ -1,6 +1,7 @@
 /* Leases, and keys that end. A lease is a row in TIERS_SPACE_SYSTEM: its key is "L" and the id,
  * big-endian. The value is struct lease_row, then the owner's text. No clock: the leader says when
- * a lease or a key is over (raft/leases.c). Leases take no revision; the end of their keys does.
+ * a lease or a key is over (raft/leases.c). Leases take no revision; the end of their keys does,
+ * and so do sessions.
  * Raft loop. */
 #ifndef TIERKV_STATE_LEASE_H
 #define TIERKV_STATE_LEASE_H
@@ -13,7 +14,7 @@
 int lease_set(struct store *store, const struct command_op *op, struct state_lease *ret_lease,
               int *ret_status);
 /* Ends the lease and its keys, COMMAND_RANGE_KEYS_MAX at once. If there are more, the lease stays,
- * and *ret_status is STATE_MORE. */
+ * and *ret_status is STATE_MORE. So it is for a session that is over, but still has orphans. */
 int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, int *ret_status);
 int lease_left(struct store *store, const struct command_op *op, struct state_lease *ret_lease,
                int *ret_status);

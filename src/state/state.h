@@ -45,8 +45,10 @@ struct state_lease {
     /* When the leader last noted it. 0: the lease is over. STATE_LEASE_ENDS: some of its keys are yet
      * to end */
     uint64_t left_ms;
-    bool deletes;     /* The keys that it holds end, too */
-    const void *text; /* The owner's; valid during the call */
+    bool deletes;      /* The keys that it holds end, too */
+    bool is_session;   /* See COMMAND_LEASE_SESSION */
+    uint64_t delay_ms; /* Its lock delay */
+    const void *text;  /* The owner's; valid during the call */
     size_t text_len;
 };
 

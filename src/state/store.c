@@ -74,22 +74,23 @@ static int row_set(struct store *store, enum store_row row, uint64_t number, con
 }
 
 struct bonds {
-    uint64_t expires_ms, lease, holder;
+    uint64_t expires_ms, lease, holder, former_holder;
 };
 
 static struct bonds bonds_of(const struct store_key *key)
 {
     return (struct bonds){.expires_ms = key->meta.expires_ms,
                           .lease = key->claims.lease,
-                          .holder = key->claims.holder};
+                          .holder = key->claims.holder,
+                          .former_holder = key->former_holder};
 }
 
 /* A key is found by its lease and by its holder, with one row if they are the same. */
 static int rows_change(struct store *store, const void *key, size_t key_len,
                        const struct bonds *old, const struct bonds *new)
 {
-    int error = 0;
-    if (old->expires_ms != new->expires_ms) {
+    int error = row_set(store, STORE_ROW_ORPHAN, old->former_holder, key, key_len, false);
+    if (error == 0 && old->expires_ms != new->expires_ms) {
         error = row_set(store, STORE_ROW_EXPIRES, old->expires_ms, key, key_len, false);
         error = error == 0 ? row_set(store, STORE_ROW_EXPIRES, new->expires_ms, key, key_len, true)
                            : error;
@@ -149,6 +150,7 @@ int store_look(struct store *store, const void *key, size_t key_len, struct stor
         bool holds;
         error = key_is_claimed(store, found.claims.holder, key, key_len, &holds);
         if (!holds) {
+            found.former_holder = found.claims.holder;
             found.claims.holder = found.claims.lock_token = 0;
         }
     }

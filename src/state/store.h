@@ -16,6 +16,7 @@
 struct store {
     struct tiers *tiers;
     uint64_t revision;         /* The last one taken */
+    uint64_t time_ms;          /* Of the present command, by its proposer's clock */
     bool taken;                /* The present command has taken it */
     uint64_t expires_first_ms; /* No key ends before */
     bool bound; /* Some key may have claims or an end. Before, no row has to be looked for */
@@ -23,6 +24,8 @@ struct store {
 
 /* First bytes of keys in TIERS_SPACE_SYSTEM. The cluster's keys begin with small letters. */
 enum store_row {
+    STORE_ROW_DELAY = 'D', /* See session.h */
+    STORE_ROW_ORPHAN = 'O',
     STORE_ROW_LEASE_KEY = 'K',
     STORE_ROW_LEASE = 'L',
     STORE_ROW_NAMING = 'N',
@@ -44,6 +47,7 @@ struct store_key {
     bool exists;
     struct tiers_meta meta;
     struct tiers_claims claims;
+    uint64_t former_holder; /* Its record names this lease, which is over; or 0 */
 };
 int store_look(struct store *store, const void *key, size_t key_len, struct store_key *ret_key);
 int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists);

@@ -2,6 +2,8 @@
  * does anything change. So nothing has to be taken back. */
 #include "state/txn.h"
 
+#include "state/session.h"
+
 #include <stdlib.h>
 
 /* ---- Guards ---- */
@@ -85,6 +87,17 @@ static int check_lease(struct store *store, uint64_t lease, int *ret_status)
     return error;
 }
 
+/* Locks that end with their holder have fencing tokens, and need no delay. */
+static int check_lock(struct store *store, const struct command_op *op, int *ret_status)
+{
+    bool delayed = false;
+    int error = (op->options & COMMAND_LOCK_ENDS) == 0
+                    ? session_is_delayed(store, op->key, op->key_len, &delayed)
+                    : 0;
+    *ret_status = delayed ? STATE_REFUSED : 0;
+    return error == 0 ? check_lease(store, op->lease, ret_status) : error;
+}
+
 static int check_key(struct store *store, const struct command_op *op, struct state_result *result)
 {
     struct store_key key;
@@ -94,14 +107,13 @@ static int check_key(struct store *store, const struct command_op *op, struct st
     if (op->type == COMMAND_OP_GUARD) {
         holds = compares(field_of(&key, (enum command_field)(op->options & 15)),
                          (enum command_comparison)(op->options >> 4), op->flags);
-    } else if (op->type == COMMAND_OP_LOCK) {
-        holds = key.claims.holder == 0 || key.claims.holder == op->lease;
-    } else if (op->type == COMMAND_OP_UNLOCK) {
-        holds = key.claims.holder == op->lease;
+    } else if ((op->options & COMMAND_HOLDER_CHECKED) == 0) {
+        holds = key.claims.holder == op->lease ||
+                (op->type == COMMAND_OP_LOCK && key.claims.holder == 0);
     }
     result->status = holds ? 0 : STATE_REFUSED;
     return error == 0 && op->type == COMMAND_OP_LOCK && holds
-               ? check_lease(store, op->lease, &result->status)
+               ? check_lock(store, op, &result->status)
                : error;
 }
 

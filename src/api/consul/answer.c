@@ -129,3 +129,8 @@ void answer_busy(h2o_req_t *req, struct loop *loop)
     metrics_add(METRIC_REFUSED_BUSY, 1);
     answer_text(req, loop, 500, "too many large answers are under way");
 }
+
+void answer_too_large(h2o_req_t *req, struct loop *loop)
+{
+    answer_text(req, loop, 413, "The answer is too large: read it in parts");
+}

@@ -12,7 +12,23 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SESSION_BEGIN ",\"Session\":\""
+struct tiers_row entry_of_record(const struct tiers_record *record)
+{
+    return (struct tiers_row){.key = tiers_record_key(record),
+                              .key_len = record->key_len,
+                              .value = tiers_record_value(record),
+                              .value_len = record->value_len,
+                              .meta = *tiers_record_meta(record),
+                              .claims = record->has_claims ? *tiers_record_claims(record)
+                                                           : (struct tiers_claims){0}};
+}
+
+int entry_keys_compare(const void *a, size_t a_len, const void *b, size_t b_len)
+{
+    int order = memcmp(a, b, a_len < b_len ? a_len : b_len);
+
+    return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
+}
 
 void entry_write_key(struct text *json, const char *key, size_t key_len)
 {
@@ -53,35 +69,23 @@ static void value_write(struct text *json, const void *value, size_t value_len)
     text_add_string(json, "\"");
 }
 
-size_t entry_write(struct text *json, const struct entry *entry)
+void entry_write(struct text *json, const struct tiers_row *entry)
 {
-    static const struct tiers_claims none;
-    const struct tiers_claims *claims = entry->claims != NULL ? entry->claims : &none;
+    const struct tiers_claims *claims = &entry->claims;
     char part[160], session[SESSION_ID_BYTES];
-    size_t session_at = 0;
 
     snprintf(part, sizeof(part), "{\"LockIndex\":%" PRIu64 ",\"Key\":", claims->lock_index);
     text_add_string(json, part);
     entry_write_key(json, entry->key, entry->key_len);
-    snprintf(part, sizeof(part), ",\"Flags\":%" PRIu64 ",\"Value\":", entry->meta->flags);
+    snprintf(part, sizeof(part), ",\"Flags\":%" PRIu64 ",\"Value\":", entry->meta.flags);
     text_add_string(json, part);
     value_write(json, entry->value, entry->value_len);
-    if (claims->holder != 0 && !session_is_delay(claims->holder)) {
-        session_at = json->n;
+    if (claims->holder != 0) {
         session_id_print(claims->holder, session);
-        snprintf(part, sizeof(part), SESSION_BEGIN "%s\"", session);
+        snprintf(part, sizeof(part), ",\"Session\":\"%s\"", session);
         text_add_string(json, part);
     }
     snprintf(part, sizeof(part), ",\"CreateIndex\":%" PRIu64 ",\"ModifyIndex\":%" PRIu64 "}",
-             entry->meta->create_revision, entry->meta->mod_revision);
+             entry->meta.create_revision, entry->meta.mod_revision);
     text_add_string(json, part);
-    return session_at;
-}
-
-/* Blanks may stand there. */
-void entry_hide_session(struct text *json, size_t at)
-{
-    if (!json->failed) {
-        memset(json->bytes + at, ' ', strlen(SESSION_BEGIN) + SESSION_ID_BYTES);
-    }
 }

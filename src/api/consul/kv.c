@@ -3,21 +3,14 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/entry.h"
-#include "api/consul/holder.h"
-#include "api/consul/lease_look.h"
 #include "api/consul/poll.h"
 #include "http/respond.h"
 
 #include <string.h>
 
-#define CHECKS_MAX 4 /* Of the holder. Others may change the key each time */
-
 struct get {
     struct poll poll; /* First */
     bool raw;
-    uint64_t holder; /* Of the key, when it was read; 0: none */
-    bool is_held;    /* The holder lasts */
-    unsigned checks;
     unsigned char end[TIERS_KEY_BYTES_MAX + 1];
 };
 
@@ -43,22 +36,13 @@ static void raw_send(h2o_req_t *req, struct loop *loop, const struct tiers_recor
     respond_body(req, tiers_record_value(record), record->value_len, false);
 }
 
-static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_record *record,
-                       bool is_held)
+static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
-    const struct entry entry = {.key = tiers_record_key(record),
-                                .key_len = record->key_len,
-                                .value = tiers_record_value(record),
-                                .value_len = record->value_len,
-                                .meta = tiers_record_meta(record),
-                                .claims = tiers_record_claims(record)};
+    const struct tiers_row entry = entry_of_record(record);
     struct text json = {0};
 
     text_add_string(&json, "[");
-    size_t session_at = entry_write(&json, &entry);
-    if (session_at > 0 && !is_held) {
-        entry_hide_session(&json, session_at);
-    }
+    entry_write(&json, &entry);
     text_add_string(&json, "]");
     tiers_record_release(record);
     answer_json(req, loop, &json);
@@ -76,11 +60,14 @@ static void found(struct request *request, const struct tiers_record *record)
         return;
     }
     /* Clients use the index of one key for a later cas. */
-    answer_add_index(req, loop, poll_index(&get->poll, tiers_record_meta(record)->mod_revision));
+    uint64_t revision = tiers_record_meta(record)->mod_revision;
+    answer_add_index(req, loop,
+                     revision > get->poll.options.index ? revision
+                                                        : poll_index(&get->poll, revision));
     if (get->raw) {
         raw_send(req, loop, record);
     } else {
-        entry_send(req, loop, record, get->is_held);
+        entry_send(req, loop, record);
     }
 }
 
@@ -107,30 +94,11 @@ static void present(struct request *request, const struct tiers_record *record)
     }
 }
 
-static void holder_checked(struct request *request, const struct tiers_record *record,
-                           enum holder holder)
-{
-    struct get *get = request->own;
-
-    if (holder == HOLDER_CHANGED && get->checks < CHECKS_MAX) {
-        get->checks++;
-        request_read(request);
-        return;
-    }
-    get->is_held = holder == HOLDER_LASTS;
-    tiers_record_retain(record);
-    present(request, record);
-}
-
 static void read_replied(struct request *request, int status, const struct tiers_record *record)
 {
-    struct get *get = request->own;
-    const struct poll *poll = &get->poll;
+    const struct poll *poll = request->own;
 
-    get->holder = status == 0 && record->has_claims ? tiers_record_claims(record)->holder : 0;
-    if (get->holder != 0) {
-        holder_check(request, record, holder_checked);
-    } else if (status == 0) {
+    if (status == 0) {
         present(request, record);
     } else if (status != TIERS_NOT_FOUND) {
         struct loop *loop = request->loop;
@@ -140,15 +108,6 @@ static void read_replied(struct request *request, int status, const struct tiers
     } else { /* It may have been deleted after that index */
         poll_wait(request, poll->options.index);
     }
-}
-
-/* The end of a session is no change of its keys: see holder.h. */
-static bool is_outdated(const struct poll *poll, struct loop *loop)
-{
-    const struct get *get = (const struct get *)poll;
-    int status = get->holder != 0 ? lease_look_now(loop, get->holder) : 0;
-
-    return status == TIERS_NOT_FOUND || status == TIERS_PENDING;
 }
 
 static void get_read(struct request *request)
@@ -169,7 +128,6 @@ void kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     get->raw = query_has(req, "raw");
     get->poll.read = get_read;
     get->poll.reads_first = true;
-    get->poll.is_outdated = is_outdated;
     get->poll.keys = (struct range_keys){
         .from = (unsigned char *)key.base,
         .from_len = key.len,

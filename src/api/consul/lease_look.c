@@ -55,17 +55,3 @@ void lease_look(struct lease_look *look, uint64_t lease)
         finish(look, status, record);
     }
 }
-
-int lease_look_now(struct loop *loop, uint64_t lease)
-{
-    const struct tiers_record *record = NULL;
-    struct tiers_read read = {.done = read_done};
-    int status = row_read(loop, lease, &read, &record);
-
-    if (status == TIERS_PENDING) {
-        tiers_reader_cancel(loop->reader, &read);
-    } else if (status == 0) {
-        tiers_record_release(record);
-    }
-    return status;
-}

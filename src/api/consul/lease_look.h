@@ -18,7 +18,5 @@ struct lease_look {
 /* Lives in the request's pool, which ends a look in progress. */
 struct lease_look *lease_look_new(h2o_req_t *req, struct loop *loop);
 void lease_look(struct lease_look *look, uint64_t lease);
-/* The same, if memory can tell at once. Otherwise the answer is TIERS_PENDING. */
-int lease_look_now(struct loop *loop, uint64_t lease);
 
 #endif

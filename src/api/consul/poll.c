@@ -15,11 +15,9 @@ struct poll_waiter {
     struct poll *poll;
 };
 
-static void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll);
-
 uint64_t poll_index(const struct poll *poll, uint64_t revision)
 {
-    return poll->is_over && revision < poll->options.index ? poll->options.index : revision;
+    return poll->is_over ? poll->options.index : revision;
 }
 
 /* ---- Waiting ---- */
@@ -64,20 +62,9 @@ static void ended(struct waiter *waiter, enum waiter_end end)
     poll_ask(req, loop, poll);
 }
 
-static void looked(struct waiter *waiter, uint64_t now_ms)
-{
-    struct poll *poll = ((struct poll_waiter *)waiter)->poll;
-    struct loop *loop = waiter->loop;
-
-    (void)now_ms;
-    if (poll->is_outdated != NULL && poll->is_outdated(poll, loop)) {
-        poll_ask(waiter_take(waiter), loop, poll);
-    }
-}
-
 static void poll_watch(h2o_req_t *req, struct loop *loop, struct poll *poll, uint64_t after)
 {
-    static const struct waiter_type type = {.deliver = changed, .end = ended, .look = looked};
+    static const struct waiter_type type = {.deliver = changed, .end = ended};
     struct poll_waiter *waiter = waiter_new(req, loop, sizeof(*waiter));
     uint64_t now = clock_now_ms();
 
@@ -155,7 +142,7 @@ static bool is_new_enough(const struct loop *loop, enum uri_level level)
                                         : false;
 }
 
-static void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll)
+void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll)
 {
     struct request *request = request_new(req, loop);
 

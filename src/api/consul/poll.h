@@ -20,8 +20,6 @@ struct poll {
     /* `read` can tell whether there is something newer, and calls poll_wait() if there is not. So the request
      * reads before it waits */
     bool reads_first;
-    /* Called about once a second while the request waits: whether it should read again. May be NULL */
-    bool (*is_outdated)(const struct poll *poll, struct loop *loop);
 
     struct query_read options;
     uint64_t applied; /* The store's revision before `read` */
@@ -33,6 +31,8 @@ struct poll {
 
 /* Reads the query, then begins. */
 void poll_begin(h2o_req_t *req, struct loop *loop, struct poll *poll);
+/* The same with the options that the poll has. */
+void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll);
 /* There is nothing newer than that revision: waits for more, then reads again. */
 void poll_wait(struct request *request, uint64_t after);
 /* The index of the answer, for data of that revision. */

@@ -1,15 +1,13 @@
 /* See session.h. A session is a lease that lasts twice its TTL without a renewal, as in Consul: clients rely on
- * that. Its text has what the client has said about it.
- *
- * Failure: a key whose session has ended but could not be written is free all the same; see holder.h. */
+ * that. Its text has what the client has said about it. state/session.h says what its end does to keys. */
 #include "api/consul/session.h"
 
 #include "api/consul/answer.h"
-#include "api/consul/holder.h"
 #include "api/consul/lease_look.h"
 #include "api/consul/poll.h"
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
+#include "base/clock.h"
 
 #include <endian.h>
 #include <inttypes.h>
@@ -56,20 +54,12 @@ struct session {
     struct tiers_range range;
     bool reading;
     unsigned char from[TIERS_KEY_BYTES_MAX + 1], end[REPLICA_LEASE_KEY_BYTES];
-
-    struct tiers_key *keys; /* Of one that is destroyed */
-    size_t n_keys, next;
-    bool looping, answered;
-    bool *alive; /* Becomes false when this memory is freed. NULL: nobody asks */
 };
 
 static void session_disposed(void *pointer)
 {
     struct session *session = pointer;
 
-    if (session->alive != NULL) {
-        *session->alive = false;
-    }
     if (session->reading) {
         tiers_reader_range_cancel(session->loop->reader, &session->range);
     }
@@ -227,78 +217,6 @@ static void list_read(struct request *request)
 
 /* ---- The end of a session ---- */
 
-static void keys_release(struct session *session);
-
-static void key_done(struct session *session)
-{
-    session->answered = true;
-    session->next++;
-    if (!session->looping) {
-        keys_release(session);
-    }
-}
-
-static void holder_checked(struct request *request, const struct tiers_record *record,
-                           enum holder holder)
-{
-    (void)record;
-    (void)holder;
-    key_done(request->own);
-}
-
-static void key_read(struct request *request, int status, const struct tiers_record *record)
-{
-    struct session *session = request->own;
-
-    if (status == 0 && record->has_claims &&
-        tiers_record_claims(record)->holder == session->lease) {
-        holder_check(request, record, holder_checked);
-        return;
-    }
-    if (status == 0) {
-        tiers_record_release(record);
-    }
-    key_done(session);
-}
-
-/* One after the other. Many are answered at once, and must not call each other. */
-static void keys_release(struct session *session)
-{
-    struct request *request = session->request;
-    bool alive = true;
-
-    /* cppcheck-suppress autoVariables ; taken back below, before this function ends */
-    session->alive = &alive;
-    session->looping = true;
-    while (session->next < session->n_keys) {
-        request->key = session->keys[session->next].bytes;
-        request->key_len = session->keys[session->next].len;
-        session->answered = false;
-        request_read(request);
-        if (!alive) {
-            return;
-        }
-        if (!session->answered) { /* Later, or the request was answered */
-            break;
-        }
-    }
-    session->alive = NULL;
-    session->looping = false;
-    if (session->next == session->n_keys) {
-        answer_bool(request_take(request), session->loop, true);
-    }
-}
-
-static void ended(struct request *request, const struct replica_operation *operation)
-{
-    if (operation->status != 0 && operation->status != REPLICA_NO_LEASE) {
-        answer_replica_error(request, operation->status);
-        return;
-    }
-    request->read_replied = key_read;
-    keys_release(request->own);
-}
-
 static void submit(struct request *request, struct replica_operation *operation,
                    void (*replied)(struct request *, const struct replica_operation *))
 {
@@ -308,29 +226,21 @@ static void submit(struct request *request, struct replica_operation *operation,
     request_submit(request, operation, replied);
 }
 
-/* Notes the keys that the session holds. */
-static void got(struct request *request, const struct replica_operation *operation)
+/* The leader frees the session's keys after its end. The command succeeds until none is left, so that it is
+ * repeated: the client then reads them as free. A disk may be too slow for that. */
+static void ended(struct request *request, const struct replica_operation *operation)
 {
-    struct session *session = request->own;
-    h2o_mem_pool_t *pool = &request->req->pool;
+    const struct session *session = request->own;
     struct loop *loop = request->loop;
+    uint64_t took_ms = (clock_now_us() - request->began_us) / 1000;
 
-    if (operation->status == REPLICA_NO_LEASE) {
+    if (operation->status == 0 && took_ms < loop->server->options.request_timeout_ms / 2) {
+        submit(request, replica_lease_end_new(session->lease), ended);
+    } else if (operation->status == 0 || operation->status == REPLICA_NO_LEASE) {
         answer_bool(request_take(request), loop, true);
-        return;
-    }
-    if (operation->status != 0) {
+    } else {
         answer_replica_error(request, operation->status);
-        return;
     }
-    session->n_keys = operation->lease->n_keys;
-    session->keys = h2o_mem_alloc_pool(pool, (session->n_keys + 1) * sizeof(*session->keys));
-    for (size_t i = 0; i < session->n_keys; i++) {
-        const struct tiers_key *key = &operation->lease->keys[i];
-        session->keys[i] = (struct tiers_key){.bytes = h2o_strdup(pool, key->bytes, key->len).base,
-                                              .len = key->len};
-    }
-    submit(request, replica_lease_end_new(session->lease), ended);
 }
 
 /* ---- New sessions ---- */
@@ -376,7 +286,9 @@ static void session_create(struct request *request)
         answer_text(request_take(request), loop, status, error_text);
         return;
     }
-    session->lease = session_lease_new(body.delay_ms);
+    session->lease = session_lease_new();
+    uint64_t kind =
+        COMMAND_LEASE_SESSION | (body.deletes ? COMMAND_LEASE_DELETES : COMMAND_LEASE_RELEASES);
     uint64_t id = htobe64(session->lease);
     const struct command_op op = {.type = COMMAND_OP_PUT,
                                   .key = &id,
@@ -384,8 +296,7 @@ static void session_create(struct request *request)
                                   .value = body.text,
                                   .value_len = strlen(body.text),
                                   .flags = body.ttl_ms > 0 ? 2 * body.ttl_ms : LEASE_MS_FOREVER,
-                                  .expires_ms = body.deletes ? COMMAND_LEASE_DELETES
-                                                             : COMMAND_LEASE_RELEASES};
+                                  .expires_ms = kind | body.delay_ms << COMMAND_LEASE_DELAY_SHIFT};
     if (op.value_len > COMMAND_LEASE_TEXT_MAX) {
         answer_text(request_take(request), loop, 400, "The session's name is too long");
     } else {
@@ -415,7 +326,7 @@ static void session_destroy(struct request *request)
     if (session->lease == 0) {
         answer_bool(request_take(request), loop, true);
     } else {
-        submit(request, replica_lease_new(REPLICA_LEASE_GET, session->lease), got);
+        submit(request, replica_lease_end_new(session->lease), ended);
     }
 }
 

@@ -2,8 +2,8 @@
  * knows are ignored, as in Consul. */
 #include "api/consul/session_body.h"
 
-#include "api/consul/session_id.h"
 #include "http/parameters.h"
+#include "raft/replica.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -96,8 +96,8 @@ static int times_read(json_t *root, struct session_body *body, char error_text[s
         return refuse(error_text, 400, "Request decode failed: invalid LockDelay '%.40s'",
                       text_of(root, "LockDelay"));
     }
-    if (body->delay_ms > SESSION_DELAY_MS_MAX) {
-        body->delay_ms = SESSION_DELAY_MS_MAX;
+    if (body->delay_ms > COMMAND_LEASE_DELAY_MS_MAX) {
+        body->delay_ms = COMMAND_LEASE_DELAY_MS_MAX;
     }
     return 0;
 }

@@ -1,14 +1,16 @@
 /* See txn.h.
  *
- * This node reads all keys that the transaction names, works it out, and sends the changes with a guard for each
- * key. If a key has changed meanwhile, nothing happens, and the work begins again, ATTEMPTS_MAX times at most.
+ * This node reads all keys and trees that the transaction names, works it out, and sends the changes with a guard
+ * for each. If one has changed meanwhile, nothing happens, and the work begins again, ATTEMPTS_MAX times at most.
+ * Keys that are only set or deleted then soon go without a guard, so that rivals cannot starve the transaction.
  *
  * Failure: 409 with all operations that do not hold. */
 #include "api/consul/txn.h"
 
 #include "api/consul/answer.h"
-#include "api/consul/holder.h"
-#include "api/consul/query.h"
+#include "api/consul/entry.h"
+#include "api/consul/poll.h"
+#include "api/consul/tree.h"
 #include "api/consul/txn_state.h"
 #include "http/respond.h"
 #include "watch/ranges.h"
@@ -17,17 +19,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ATTEMPTS_MAX     8
-#define VALUES_BYTES_MAX (64u << 20) /* Of all keys that are read */
+#define ATTEMPTS_MAX     32
+#define ATTEMPTS_GUARDED 2 /* With guards for blind keys */
 
 /* Lives in the request's pool. */
 struct txn {
+    struct poll poll; /* First. It never waits */
     struct request *request;
     struct txn_ops body;
     struct txn_state state;
-    enum uri_level level;
     unsigned attempts;
-    size_t next, bytes; /* Of the keys that are read */
+    size_t next_op, next; /* The tree and the key that are read */
+    size_t bytes;         /* Of all that is read */
+    size_t n_guards;      /* Before the changes, in the command */
     bool looping, answered;
     bool *alive; /* Becomes false when this memory is freed. NULL: nobody asks */
 };
@@ -65,6 +69,7 @@ static void succeed(struct txn *txn, uint64_t revision)
     h2o_req_t *req = request_take(txn->request);
     struct text json = {0};
 
+    answer_add_index(req, loop, revision);
     text_add_string(&json, "{\"Results\":[");
     txn_state_write(&txn->state, revision, &json);
     text_add_string(&json, "],\"Errors\":null}");
@@ -90,25 +95,28 @@ static void fail(struct txn *txn)
 
 /* ---- Changes ---- */
 
-static void txn_begin(struct txn *txn);
+static void txn_begin(struct request *request);
 
 static void replied(struct request *request, const struct replica_operation *operation)
 {
     struct txn *txn = request->own;
-    size_t op = 0;
+    struct loop *loop = request->loop;
+    bool is_refused = operation->status == REPLICA_REFUSED;
 
     if (operation->status == 0) {
         succeed(txn, operation->revision);
-    } else if (operation->status == REPLICA_NO_LEASE) {
-        while (op + 1 < txn->body.n && txn->body.ops[op].verb != TXN_LOCK) {
-            op++;
-        }
-        txn_state_fail(&txn->state, op, "invalid session");
+    } else if (operation->status == REPLICA_TOO_MANY_KEYS) {
+        answer_text(request_take(request), loop, 413,
+                    "The tree is too large: in a transaction it has at most 65536 keys");
+    } else if ((is_refused || operation->status == REPLICA_NO_LEASE) &&
+               operation->refused_at >= txn->n_guards) {
+        txn_state_lock_fail(&txn->state, operation->refused_at - txn->n_guards, is_refused);
         fail(txn);
-    } else if (operation->status == REPLICA_REFUSED && ++txn->attempts < ATTEMPTS_MAX) {
-        txn_begin(txn);
-    } else if (operation->status == REPLICA_REFUSED) {
-        answer_replica_error(request, REPLICA_BUSY);
+    } else if (is_refused && ++txn->attempts < ATTEMPTS_MAX) {
+        txn_begin(request);
+    } else if (is_refused) {
+        answer_text(request_take(request), loop, 500,
+                    "The keys of the transaction change too often: try again");
     } else {
         answer_replica_error(request, operation->status);
     }
@@ -127,16 +135,15 @@ static void range_fill(struct txn *txn, struct command_op *op)
     }
 }
 
-static void changes_submit(struct txn *txn)
+/* Returns their number: at most one for each operation. */
+static size_t guards_write(struct txn *txn, struct command_op *ops)
 {
     const struct txn_state *state = &txn->state;
     size_t n = 0;
-    struct command_op *ops = calloc(state->n_keys + state->n_changes, sizeof(*ops));
-    struct replica_operation *operation = NULL;
 
-    for (size_t i = 0; ops != NULL && i < state->n_keys; i++) {
+    for (size_t i = 0; i < state->n_keys; i++) {
         const struct txn_key *key = &state->keys[i];
-        if (key->key_len > 0) {
+        if (!key->is_blind || !state->overwrites) {
             ops[n++] = (struct command_op){
                 .type = COMMAND_OP_GUARD,
                 .options = COMMAND_GUARD(COMMAND_MOD_REVISION, COMMAND_EQUAL),
@@ -145,6 +152,27 @@ static void changes_submit(struct txn *txn)
                 .flags = key->record != NULL ? tiers_record_meta(key->record)->mod_revision : 0};
         }
     }
+    for (size_t i = 0; i < txn->body.n; i++) {
+        const struct txn_op *op = &txn->body.ops[i];
+        if (op->tree != NULL) {
+            ops[n] = (struct command_op){.type = COMMAND_OP_GUARD_RANGE,
+                                         .key = op->key,
+                                         .key_len = op->key_len,
+                                         .flags = op->tree->n,
+                                         .expires_ms = op->tree->revision};
+            range_fill(txn, &ops[n++]);
+        }
+    }
+    return n;
+}
+
+static void changes_submit(struct txn *txn)
+{
+    const struct txn_state *state = &txn->state;
+    struct command_op *ops = calloc(txn->body.n + state->n_changes, sizeof(*ops));
+    struct replica_operation *operation = NULL;
+    size_t n = txn->n_guards = ops != NULL ? guards_write(txn, ops) : 0;
+
     for (size_t i = 0; ops != NULL && i < state->n_changes; i++) {
         ops[n] = state->changes[i];
         if (ops[n].type == COMMAND_OP_DELETE_RANGE) {
@@ -162,15 +190,33 @@ static void changes_submit(struct txn *txn)
     request_submit(txn->request, operation, replied);
 }
 
-/* A single key is read as it was at one moment, and needs no guard. */
+/* A single key or tree is read as it was at one moment, and needs no guard. */
+static bool is_one_read(const struct txn *txn)
+{
+    size_t n = txn->state.n_keys;
+
+    for (size_t i = 0; i < txn->body.n; i++) {
+        const struct tree *tree = txn->body.ops[i].tree;
+        n += tree == NULL ? 0 : tree->is_exact ? 1 : 2;
+    }
+    return n <= 1;
+}
+
 static void keys_known(struct txn *txn)
 {
+    struct loop *loop = txn->request->loop;
+
+    txn->state.overwrites = txn->attempts >= ATTEMPTS_GUARDED;
     txn_state_work_out(&txn->state);
-    if (txn->state.errors.n > 0) {
+    if (txn->state.errors.n > 0 || txn->state.errors.failed) {
         fail(txn);
+    } else if (txn->state.results_bytes > TREE_BYTES_MAX) {
+        answer_too_large(request_take(txn->request), loop);
+    } else if (!answer_has_room(loop, txn->state.results_bytes)) {
+        answer_busy(request_take(txn->request), loop);
     } else if (txn->state.n_changes == 0 &&
-               (txn->state.n_keys <= 1 || txn->level == URI_LEVEL_STALE)) {
-        succeed(txn, 0);
+               (is_one_read(txn) || txn->poll.options.level == URI_LEVEL_STALE)) {
+        succeed(txn, txn->poll.applied);
     } else {
         changes_submit(txn);
     }
@@ -190,26 +236,11 @@ static void key_known(struct txn *txn, const struct tiers_record *record)
     }
 }
 
-static void holder_checked(struct request *request, const struct tiers_record *record,
-                           enum holder holder)
-{
-    struct txn *txn = request->own;
-
-    if (holder == HOLDER_CHANGED && ++txn->attempts < ATTEMPTS_MAX) {
-        request_read(request);
-        return;
-    }
-    tiers_record_retain(record);
-    key_known(txn, record);
-}
-
 static void key_replied(struct request *request, int status, const struct tiers_record *record)
 {
     struct txn *txn = request->own;
 
-    if (status == 0 && record->has_claims && tiers_record_claims(record)->holder != 0) {
-        holder_check(request, record, holder_checked);
-    } else if (status == 0 || status == TIERS_NOT_FOUND) {
+    if (status == 0 || status == TIERS_NOT_FOUND) {
         key_known(txn, record);
     } else {
         struct loop *loop = request->loop;
@@ -225,13 +256,9 @@ static void keys_read(struct txn *txn)
 
     /* cppcheck-suppress autoVariables ; taken back below, before this function ends */
     txn->alive = &alive;
-    txn->looping = true;
-    while (txn->next < txn->state.n_keys && txn->bytes <= VALUES_BYTES_MAX) {
+    txn->looping = txn->answered = true;
+    while (txn->next < txn->state.n_keys && txn->bytes <= TREE_BYTES_MAX) {
         const struct txn_key *key = &txn->state.keys[txn->next];
-        if (key->key_len == 0) { /* Only names a tree */
-            txn->next++;
-            continue;
-        }
         request->key = key->key;
         request->key_len = key->key_len;
         txn->answered = false;
@@ -248,7 +275,7 @@ static void keys_read(struct txn *txn)
     if (txn->next < txn->state.n_keys && !txn->answered) {
         return;
     }
-    if (txn->bytes > VALUES_BYTES_MAX) {
+    if (txn->bytes > TREE_BYTES_MAX) {
         struct loop *loop = request->loop;
         answer_text(request_take(request), loop, 413, "The transaction's values are too large");
     } else {
@@ -256,27 +283,37 @@ static void keys_read(struct txn *txn)
     }
 }
 
-static void confirmed(struct request *request, const struct replica_operation *operation)
+/* The trees one after the other, then the keys. */
+static void trees_read(struct txn *txn)
 {
-    if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
+    while (txn->next_op < txn->body.n && txn->body.ops[txn->next_op].tree == NULL) {
+        txn->next_op++;
+    }
+    if (txn->next_op < txn->body.n && txn->bytes <= TREE_BYTES_MAX) {
+        tree_read(txn->body.ops[txn->next_op].tree, txn->request);
     } else {
-        keys_read(request->own);
+        keys_read(txn);
     }
 }
 
-static void txn_begin(struct txn *txn)
+static void tree_known(struct request *request)
 {
-    struct loop *loop = txn->request->loop;
+    struct txn *txn = request->own;
 
+    txn->bytes += txn->body.ops[txn->next_op++].tree->bytes;
+    trees_read(txn);
+}
+
+/* This node's state is new enough. After a refusal it is, too: the node has applied the command. */
+static void txn_begin(struct request *request)
+{
+    struct txn *txn = request->own;
+
+    txn->request = request;
+    request->read_replied = key_replied;
     records_release(txn);
-    txn->next = txn->bytes = 0;
-    if (txn->level == URI_LEVEL_STALE ||
-        (txn->level == URI_LEVEL_DEFAULT && replica_is_leader(loop->server->options.replica))) {
-        keys_read(txn);
-    } else {
-        request_submit_consistent(txn->request, confirmed);
-    }
+    txn->next_op = txn->next = txn->bytes = 0;
+    trees_read(txn);
 }
 
 /* ---- The request ---- */
@@ -285,9 +322,8 @@ static int ops_compare(const void *left, const void *right)
 {
     const struct txn_op *a = *(const struct txn_op *const *)left;
     const struct txn_op *b = *(const struct txn_op *const *)right;
-    int order = memcmp(a->key, b->key, a->key_len < b->key_len ? a->key_len : b->key_len);
 
-    return order != 0 ? order : (a->key_len > b->key_len) - (a->key_len < b->key_len);
+    return entry_keys_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
 /* Lists the different keys. False: out of memory. */
@@ -299,36 +335,56 @@ static bool keys_list(struct txn *txn)
 
     state->body = &txn->body;
     state->keys = calloc(n + 1, sizeof(*state->keys));
-    state->results = calloc(n + 1, sizeof(*state->results));
     state->changes = calloc(n + 1, sizeof(*state->changes));
-    if (ops == NULL || state->keys == NULL || state->results == NULL || state->changes == NULL) {
+    if (ops == NULL || state->keys == NULL || state->changes == NULL) {
         free(ops);
         return false;
     }
-    for (size_t i = 0; i < n; i++) {
-        ops[i] = &txn->body.ops[i];
+    n = 0;
+    for (size_t i = 0; i < txn->body.n; i++) {
+        if (!txn_verb_takes_prefix(txn->body.ops[i].verb)) {
+            ops[n++] = &txn->body.ops[i];
+        }
     }
     qsort(ops, n, sizeof(*ops), ops_compare);
     for (size_t i = 0; i < n; i++) {
         if (i == 0 || ops_compare(&ops[i - 1], &ops[i]) != 0) {
             state->keys[state->n_keys++] =
-                (struct txn_key){.key = ops[i]->key, .key_len = ops[i]->key_len};
+                (struct txn_key){.key = ops[i]->key, .key_len = ops[i]->key_len, .is_blind = true};
         }
         ops[i]->at = state->n_keys - 1;
+        state->keys[ops[i]->at].is_blind &= ops[i]->verb == TXN_SET || ops[i]->verb == TXN_DELETE;
     }
     free(ops);
     return true;
+}
+
+static void txn_start(h2o_req_t *req, struct loop *loop, struct txn *txn)
+{
+    for (size_t i = 0; i < txn->body.n; i++) {
+        struct txn_op *op = &txn->body.ops[i];
+        if (op->verb == TXN_GET_TREE) {
+            op->tree = tree_new(req, loop, h2o_iovec_init(op->key, op->key_len));
+            op->tree->values = true;
+            op->tree->done = tree_known;
+        }
+        if (txn_verb_writes(op->verb) && txn->poll.options.level == URI_LEVEL_STALE) {
+            txn->poll.options.level = URI_LEVEL_DEFAULT;
+        }
+    }
+    txn->poll.options.index = 0;
+    txn->poll.read = txn_begin;
+    poll_ask(req, loop, &txn->poll);
 }
 
 void consul_txn_endpoint(h2o_req_t *req, struct loop *loop)
 {
     const struct http_server_options *options = &loop->server->options;
     struct txn *txn = h2o_mem_alloc_shared(&req->pool, sizeof(*txn), txn_disposed);
-    struct query_read query;
     struct body_error error = {0};
 
     memset(txn, 0, sizeof(*txn));
-    if (!query_read_options(req, loop, &query)) {
+    if (!query_read_options(req, loop, &txn->poll.options)) {
         return;
     }
     if (req->entity.len > options->max_body_bytes) {
@@ -338,10 +394,7 @@ void consul_txn_endpoint(h2o_req_t *req, struct loop *loop)
         answer_text(req, loop, error.status, error.message);
     } else if (!keys_list(txn)) {
         answer_text(req, loop, 500, "out of memory");
-    } else if ((txn->request = request_new(req, loop)) != NULL) {
-        txn->request->own = txn;
-        txn->request->read_replied = key_replied;
-        txn->level = query.level;
-        txn_begin(txn);
+    } else {
+        txn_start(req, loop, txn);
     }
 }

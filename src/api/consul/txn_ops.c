@@ -20,6 +20,7 @@ static const char *const verbs[] = {
     [TXN_UNLOCK] = "unlock",
     [TXN_GET] = "get",
     [TXN_GET_OR_EMPTY] = "get-or-empty",
+    [TXN_GET_TREE] = "get-tree",
     [TXN_CHECK_INDEX] = "check-index",
     [TXN_CHECK_SESSION] = "check-session",
     [TXN_CHECK_NOT_EXISTS] = "check-not-exists",
@@ -100,7 +101,8 @@ static bool op_read(const struct body_object *object, size_t value_bytes_max, st
         return body_refuse(error, 400, "", "unknown KV verb \"%.*s\"",
                            verb_len < 40 ? (int)verb_len : 40, verb);
     }
-    if (op->key_len > TIERS_KEY_BYTES_MAX || (op->key_len == 0 && op->verb != TXN_DELETE_TREE)) {
+    if (op->key_len > TIERS_KEY_BYTES_MAX ||
+        (op->key_len == 0 && !txn_verb_takes_prefix(op->verb))) {
         return body_refuse(error, 400, "", "A key has 1 to 511 bytes");
     }
     if (op->value_len > value_bytes_max) {
@@ -109,6 +111,7 @@ static bool op_read(const struct body_object *object, size_t value_bytes_max, st
                            value_bytes_max);
     }
     op->lease = session_id_read(session, session_len);
+    op->has_session = session_len > 0;
     return true;
 }
 
@@ -179,7 +182,9 @@ bool txn_ops_read(const char *bytes, size_t n, size_t value_bytes_max, struct tx
         return body_refuse(ret_error, 500, "", "out of memory");
     }
     memcpy(text, before, sizeof(before) - 1);
-    memcpy(text + sizeof(before) - 1, bytes, n);
+    if (n > 0) {
+        memcpy(text + sizeof(before) - 1, bytes, n);
+    }
     text[size - 1] = '}';
     valid = body_object_read(text, size, 1, &root, ret_error) &&
             elements_read(ret_body, &root, value_bytes_max, ret_error);

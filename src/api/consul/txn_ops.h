@@ -15,6 +15,7 @@ enum txn_verb {
     TXN_UNLOCK,
     TXN_GET,
     TXN_GET_OR_EMPTY,
+    TXN_GET_TREE,
     TXN_CHECK_INDEX,
     TXN_CHECK_SESSION,
     TXN_CHECK_NOT_EXISTS,
@@ -23,13 +24,26 @@ enum txn_verb {
     TXN_DELETE_TREE,
 };
 
+static inline bool txn_verb_takes_prefix(enum txn_verb verb)
+{
+    return verb == TXN_GET_TREE || verb == TXN_DELETE_TREE;
+}
+
+static inline bool txn_verb_writes(enum txn_verb verb)
+{
+    return verb < TXN_GET || verb >= TXN_DELETE;
+}
+
 struct txn_op {
     enum txn_verb verb;
     const char *key, *value;
     size_t key_len, value_len;
     uint64_t flags, index;
+    bool has_session;
     uint64_t lease; /* Of the session; 0: there can be none */
-    size_t at;      /* Of the key in a list of different keys, for the owner */
+    /* For the owner */
+    size_t at;         /* Of the key in a list of different keys */
+    struct tree *tree; /* What get-tree has read */
 };
 
 struct txn_ops {

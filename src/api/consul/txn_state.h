@@ -10,27 +10,24 @@
 /* Stands for the revision that the transaction will get. */
 #define TXN_REVISION UINT64_MAX
 
-/* A key at some point of the transaction. */
-struct txn_value {
-    bool exists;
-    const void *value;
-    size_t value_len;
-    uint64_t flags, created, modified;
-    uint64_t lock_index, holder;
-};
-
 struct txn_key {
     const char *key;
     size_t key_len;
     const struct tiers_record *record; /* As it was read; NULL: there was none */
-    struct txn_value now;
+    bool is_blind;                     /* It is only set and deleted, whatever it was */
+    struct tiers_row now;              /* After the operations so far; mod_revision 0: absent */
 };
 
 struct txn_state {
     const struct txn_ops *body;
-    struct txn_key *keys; /* All different ones; txn_op.at is the place of an operation's key */
+    struct txn_key *keys; /* All different ones in order, without prefixes: see txn_op.at */
     size_t n_keys;
-    struct txn_value *results;  /* For each operation, as it left the key */
+    bool
+        overwrites; /* Blind keys get no guard. So they are written even if that seems to change nothing */
+
+    struct tiers_row *results; /* From malloc */
+    size_t n_results, results_capacity;
+    size_t results_bytes;       /* Beyond TREE_BYTES_MAX, or without memory, results are missing */
     struct command_op *changes; /* Room for one for each operation */
     size_t n_changes;
     struct text errors; /* JSON objects of the operations that fail, with commas between them */
@@ -38,8 +35,8 @@ struct txn_state {
 
 /* Fills in results, changes and errors. */
 void txn_state_work_out(struct txn_state *state);
-/* Adds the error of one operation. */
-void txn_state_fail(struct txn_state *state, size_t op, const char *what);
+/* The state machine has refused that change, a lock: adds the error of its operation. */
+void txn_state_lock_fail(struct txn_state *state, size_t change, bool is_delayed);
 /* Writes the results, as {"KV":…} with commas between them. */
 void txn_state_write(const struct txn_state *state, uint64_t revision, struct text *json);
 

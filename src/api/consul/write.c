@@ -6,7 +6,6 @@
  *
  * Conditions and locks are checked by the state machine, so that their answers are final. */
 #include "api/consul/answer.h"
-#include "api/consul/holder.h"
 #include "api/consul/kv.h"
 #include "api/consul/lease_look.h"
 #include "api/consul/query.h"
@@ -195,7 +194,7 @@ static void session_looked(struct lease_look *look, int status, const struct tie
     }
 }
 
-/* Another session holds the key. Clients make a new session if theirs is over, also then. */
+/* The key is held or delayed. Clients make a new session if theirs is over, also then. */
 static void lock_refuse(struct request *request)
 {
     const struct write *write = request->own;
@@ -206,33 +205,14 @@ static void lock_refuse(struct request *request)
     lease_look(look, write->lease);
 }
 
-/* Reads the key as the leader has it. */
-static void lock_read(struct request *request)
-{
-    const struct write *write = request->own;
-
-    if (write->is_confirmed) {
-        request_read(request);
-    } else {
-        request_submit_consistent(request, confirmed);
-    }
-}
-
 static void acquired(struct request *request, const struct replica_operation *operation)
 {
-    struct write *write = request->own;
-
     if (operation->status == REPLICA_NO_LEASE) {
         session_refuse(request);
-    } else if (!has_outcome(request, operation)) {
-        return;
-    } else if (operation->status == 0) {
-        finish(request, true);
-    } else if (++write->attempts < ATTEMPTS_MAX) { /* The key has changed meanwhile */
-        write->is_confirmed = false;
-        lock_read(request);
-    } else {
+    } else if (operation->status == REPLICA_REFUSED) {
         lock_refuse(request);
+    } else if (has_outcome(request, operation)) {
+        finish(request, true);
     }
 }
 
@@ -250,42 +230,6 @@ static struct command_op lock_op(const struct request *request, enum command_op_
                                .lease = write->lease};
 }
 
-static void holder_checked(struct request *request, const struct tiers_record *record,
-                           enum holder holder)
-{
-    struct write *write = request->own;
-
-    (void)record;
-    if (holder == HOLDER_CHANGED && ++write->attempts < ATTEMPTS_MAX) {
-        request_read(request);
-    } else {
-        lock_refuse(request);
-    }
-}
-
-/* The guard sees to it that no session ends between the look at the key and the lock. */
-static void lock_present(struct request *request, int status, const struct tiers_record *record)
-{
-    const struct write *write = request->own;
-    uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
-    uint64_t holder = status == 0 && record->has_claims ? tiers_record_claims(record)->holder : 0;
-
-    if (status != 0 && status != TIERS_NOT_FOUND) {
-        struct loop *loop = request->loop;
-        answer_tiers_error(request_take(request), loop, status);
-        return;
-    }
-    if (holder != 0 && holder != write->lease) {
-        holder_check(request, record, holder_checked);
-        return;
-    }
-    if (status == 0) {
-        tiers_record_release(record);
-    }
-    const struct command_op ops[] = {guard(request, revision), lock_op(request, COMMAND_OP_LOCK)};
-    submit(request, COMMAND_TXN, ops, 2, acquired);
-}
-
 static void released(struct request *request, const struct replica_operation *operation)
 {
     if (has_outcome(request, operation)) {
@@ -301,12 +245,10 @@ static void lock_change(struct request *request, bool acquires)
         session_refuse(request);
     } else if (write->lease == 0) {
         finish(request, false);
-    } else if (acquires) {
-        request->read_replied = lock_present;
-        lock_read(request);
     } else {
-        const struct command_op op = lock_op(request, COMMAND_OP_UNLOCK);
-        submit(request, COMMAND_TXN, &op, 1, released);
+        const struct command_op op =
+            lock_op(request, acquires ? COMMAND_OP_LOCK : COMMAND_OP_UNLOCK);
+        submit(request, COMMAND_TXN, &op, 1, acquires ? acquired : released);
     }
 }
 

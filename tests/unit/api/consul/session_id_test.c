@@ -10,13 +10,11 @@ static void an_id_names_its_lease(void **state)
     char id[SESSION_ID_BYTES];
 
     for (unsigned i = 0; i < 1000; i++) {
-        uint64_t lease = session_lease_new(15000);
+        uint64_t lease = session_lease_new();
         session_id_print(lease, id);
         assert_int_equal(strlen(id), SESSION_ID_BYTES - 1);
         assert_int_equal(session_id_read(id, strlen(id)), lease);
         assert_true(lease > 0 && lease <= INT64_MAX);
-        assert_int_equal(session_delay_ms(lease), 15000);
-        assert_false(session_is_delay(lease));
     }
 }
 
@@ -31,30 +29,11 @@ static void other_ids_name_none(void **state)
     }
 }
 
-static void a_delay_is_rounded_to_seconds(void **state)
-{
-    assert_int_equal(session_delay_ms(session_lease_new(0)), 0);
-    assert_int_equal(session_delay_ms(session_lease_new(1)), 0); /* As Patroni wants it */
-    assert_int_equal(session_delay_ms(session_lease_new(1500)), 2000);
-    assert_int_equal(session_delay_ms(session_lease_new(SESSION_DELAY_MS_MAX)),
-                     SESSION_DELAY_MS_MAX);
-}
-
-static void a_lock_delay_is_nobodys_session(void **state)
-{
-    uint64_t lease = session_delay_lease_new();
-
-    assert_true(lease <= INT64_MAX && session_is_delay(lease));
-    assert_int_equal(session_delay_ms(lease), 0);
-}
-
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_id_names_its_lease),
         cmocka_unit_test(other_ids_name_none),
-        cmocka_unit_test(a_delay_is_rounded_to_seconds),
-        cmocka_unit_test(a_lock_delay_is_nobodys_session),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,216 @@
+/* Consul's sessions and locks. */
+#include "lib/consul.h"
+#include "lib/wait.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NO_DELAY "{\"LockDelay\":0}"
+
+static void one_session_at_a_time_holds_a_key(void **state)
+{
+    char *first = consul_session_new("{\"Name\":\"first\"}"),
+         *second = consul_session_new(NO_DELAY);
+
+    consul_expect_lock("lock", "acquire", first, "1", "true");
+    assert_true(consul_is_held_by("lock", first));
+    consul_expect_lock("lock", "acquire", second, "2", "false");
+    consul_expect_lock("lock", "acquire", first, "3", "true"); /* Again: the value changes */
+    assert_int_equal(consul_number("lock", "LockIndex"), 1);
+    consul_expect("PUT", "/v1/kv/lock", "4", 200, "true"); /* Locks are advisory */
+    assert_true(consul_is_held_by("lock", first));
+    consul_expect_lock("lock", "release", second, "5", "false");
+    consul_expect_stored("lock", "4");
+    consul_expect_lock("lock", "release", first, "", "true"); /* This writes, too */
+    consul_expect_stored("lock", "");
+    assert_true(consul_is_held_by("lock", NULL));
+    consul_expect_lock("lock", "acquire", second, "6", "true"); /* At once: no lock delay */
+    assert_int_equal(consul_number("lock", "LockIndex"), 2);
+    consul_session_end(first);
+    assert_true(consul_is_held_by("lock", second));
+    consul_session_end(second);
+    consul_expect("DELETE", "/v1/kv/lock", NULL, 200, "true");
+}
+
+static void a_session_is_shown_as_it_was_made(void **state)
+{
+    char path[128], text[512];
+    /* Debian's python3-consul and Patroni send such bodies. */
+    char *session =
+        consul_session_new("{\"name\":\"a \\\"b\",\"lockdelay\":\"0.001s\",\"ttl\":\"15.0s\","
+                           "\"behavior\":\"delete\",\"checks\":[]}");
+
+    snprintf(path, sizeof(path), "/v1/session/info/%s", session);
+    json_t *root = consul_get(path), *entry = json_array_get(root, 0);
+    assert_int_equal(json_array_size(root), 1);
+    assert_string_equal(json_string_value(json_object_get(entry, "ID")), session);
+    assert_string_equal(json_string_value(json_object_get(entry, "Name")), "a \"b");
+    assert_string_equal(json_string_value(json_object_get(entry, "TTL")), "15.0s");
+    assert_string_equal(json_string_value(json_object_get(entry, "Behavior")), "delete");
+    assert_int_equal(json_integer_value(json_object_get(entry, "LockDelay")), 1000000);
+    const char *node_name = json_string_value(json_object_get(entry, "Node"));
+    snprintf(path, sizeof(path), "/v1/session/renew/%s", session);
+    struct http_answer answer = consul_ask("PUT", path, NULL);
+    json_t *renewed = json_loads(answer.body, 0, NULL);
+    assert_true(json_equal(renewed, root));
+    http_free(&answer);
+    json_decref(renewed);
+    snprintf(path, sizeof(path), "/v1/session/node/%s", node_name);
+    json_t *list = consul_get("/v1/session/list"), *of_node = consul_get(path);
+    assert_true(json_equal(list, root) && json_equal(of_node, root));
+    json_decref(list);
+    json_decref(of_node);
+    json_decref(root);
+    consul_expect("GET", "/v1/session/node/other", NULL, 200, "[]");
+    snprintf(path, sizeof(path), "/v1/session/info/%s", session);
+    snprintf(text, sizeof(text), "Session id '%s' not found", session);
+    char renew[128];
+    snprintf(renew, sizeof(renew), "/v1/session/renew/%s", session);
+    consul_session_end(session);
+    assert_true(consul_expect("GET", path, NULL, 200, "[]") > 0);
+    consul_expect("PUT", renew, NULL, 404, text);
+}
+
+static void an_ended_session_acquires_nothing(void **state)
+{
+    char *holder = consul_session_new(NO_DELAY), *ended = consul_session_new(NO_DELAY);
+    char path[128], text[128];
+
+    snprintf(path, sizeof(path), "/v1/kv/held?acquire=%s", ended);
+    snprintf(text, sizeof(text), "invalid session \"%s\"", ended);
+    consul_session_end(ended);
+    consul_expect("PUT", path, "1", 500, text);
+    consul_expect_lock("held", "acquire", holder, "1", "true");
+    consul_expect("PUT", path, "1", 500, text); /* Patroni then makes a new one */
+    consul_session_end(holder);
+    consul_expect("PUT", "/v1/session/create", "{\"TTL\":\"10ms\"}", 500,
+                  "Invalid Session TTL '10ms', must be between [1s=24h0m0s]");
+    consul_expect("PUT", "/v1/session/create", "{\"Behavior\":\"x\"}", 500,
+                  "Invalid Behavior setting 'x'");
+    consul_expect("PUT", "/v1/session/create", "{\"Node\":\"x\"}", 500,
+                  "Missing node registration");
+    consul_expect("PUT", "/v1/session/create", "{\"Checks\":[\"x\"]}", 500,
+                  "Missing check 'x' registration");
+    consul_expect("GET", "/v1/session/create", NULL, 405, "method GET not allowed");
+}
+
+static bool acquires(const char *key, const char *session)
+{
+    char path[128];
+
+    snprintf(path, sizeof(path), "/v1/kv/%s?acquire=%s", key, session);
+    struct http_answer answer = consul_ask("PUT", path, "2");
+    bool holds = strcmp(answer.body, "true") == 0;
+    http_free(&answer);
+    return holds;
+}
+
+static void a_key_is_free_after_the_lock_delay(void **state)
+{
+    static const char *const bodies[] = {"{\"LockDelay\":\"300ms\"}",
+                                         "{\"LockDelay\":\"300ms\",\"Behavior\":\"delete\"}"};
+
+    for (size_t deletes = 0; deletes < 2; deletes++) {
+        char *first = consul_session_new(bodies[deletes]), *second = consul_session_new(NO_DELAY);
+        consul_expect_lock("delay", "acquire", first, "1", "true");
+        uint64_t began_ms = clock_now_ms();
+        consul_session_end(first);
+        WAIT_UNTIL(acquires("delay", second));
+        assert_true(clock_now_ms() - began_ms >= 298); /* Two clocks round */
+        assert_int_equal(consul_number("delay", "LockIndex"), deletes ? 1 : 2);
+        consul_session_end(second);
+        assert_true(consul_is_held_by("delay", NULL));
+    }
+}
+
+/* Nobody reads the keys meanwhile. Semaphores wait so. */
+static void a_session_ends_after_twice_its_ttl_and_wakes_who_waits_for_a_tree(void **state)
+{
+    uint64_t began_ms = clock_now_ms();
+    char *deletes = consul_session_new("{\"TTL\":\"1s\",\"Behavior\":\"delete\",\"LockDelay\":0}");
+    consul_expect_lock("ttl/a", "acquire", deletes, "1", "true");
+    char *releases = consul_session_new("{\"TTL\":\"1s\",\"LockDelay\":0}");
+    consul_expect_lock("ttl/b/1", "flags=7&acquire", releases, "1", "true");
+    struct consul_poll released;
+
+    consul_poll_start(&released, "/v1/kv/ttl/b/?recurse", consul_number("ttl/b/1", "CreateIndex"));
+    consul_poll_end(
+        &released, 200,
+        "\"LockIndex\":1,\"Key\":\"ttl/b/1\",\"Flags\":7,\"Value\":\"MQ==\",\"CreateIndex\"");
+    assert_true(clock_now_ms() - began_ms >= 1900);
+    consul_expect("GET", "/v1/kv/ttl/a", NULL, 404, "");
+    consul_expect("GET", "/v1/session/list", NULL, 200, "[]");
+    free(deletes);
+    free(releases);
+}
+
+static void many_acquire(const char *session, unsigned n)
+{
+    char *body = malloc(n * 128u), *end = body;
+
+    for (unsigned i = 0; i < n; i++) {
+        end += sprintf(end,
+                       "%c{\"KV\":{\"Verb\":\"lock\",\"Key\":\"many/"
+                       "%u\",\"Value\":\"MQ==\",\"Session\":\"%s\"}}",
+                       i == 0 ? '[' : ',', i, session);
+    }
+    strcpy(end, "]");
+    assert_int_equal(
+        http_status((struct http_request){
+            .method = "PUT", .address = consul_address(), .path = "/v1/txn", .body = body}),
+        200);
+    free(body);
+}
+
+static bool many_are_free(void)
+{
+    struct http_answer answer = consul_ask("GET", "/v1/kv/many/?recurse", NULL);
+    bool are_free = answer.status == 200 && strstr(answer.body, "Session") == NULL;
+
+    http_free(&answer);
+    return are_free;
+}
+
+/* The session ends as a lease: that answer does not wait for its keys. */
+static void the_next_leader_frees_the_other_keys_and_keeps_their_delay(void **state)
+{
+    char path[64], digits[17];
+
+    consul_cluster = cluster_start(3, NULL);
+    size_t leader = consul_node = cluster_wait_leader(consul_cluster);
+    consul_wait_open();
+    char *holder = consul_session_new("{\"LockDelay\":\"60s\"}"), *next = consul_session_new("");
+    many_acquire(holder, 3000);
+    snprintf(digits, sizeof(digits), "%.8s%.4s%.4s", holder, holder + 9, holder + 14);
+    snprintf(path, sizeof(path), "/lease/%llu", strtoull(digits, NULL, 16));
+    assert_int_equal(http_status((struct http_request){
+                         .method = "DELETE", .address = consul_address(), .path = path}),
+                     200);
+    cluster_node_kill(consul_cluster, leader);
+    consul_node = cluster_wait_leader(consul_cluster);
+    WAIT_UNTIL(many_are_free());
+    consul_expect_stored("many/2999", "1");
+    consul_expect_lock("many/0", "acquire", next, "2", "false");
+    cluster_expect_agreement(consul_cluster);
+    free(holder);
+    free(next);
+    cluster_stop(consul_cluster);
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_session_at_a_time_holds_a_key),
+        cmocka_unit_test(a_session_is_shown_as_it_was_made),
+        cmocka_unit_test(an_ended_session_acquires_nothing),
+        cmocka_unit_test(a_key_is_free_after_the_lock_delay),
+        cmocka_unit_test(a_session_ends_after_twice_its_ttl_and_wakes_who_waits_for_a_tree),
+    };
+    static const struct CMUnitTest own_clusters[] = {
+        cmocka_unit_test(the_next_leader_frees_the_other_keys_and_keeps_their_delay),
+    };
+    int failed = CONSUL_RUN(tests);
+
+    return failed + cmocka_run_group_tests(own_clusters, NULL, cluster_teardown);
+}

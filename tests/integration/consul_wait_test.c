@@ -1,0 +1,89 @@
+/* Consul's blocking queries. */
+#include "lib/consul.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void who_waits_is_woken_by_a_change_of_its_keys_alone(void **state)
+{
+    struct consul_poll key, tree, absent;
+
+    consul_expect("PUT", "/v1/kv/wait/a", "1", 200, "true");
+    consul_expect("PUT", "/v1/kv/elsewhere", "0", 200, "true");
+    uint64_t index = consul_number("wait/a", "ModifyIndex");
+    uint64_t store = consul_expect("GET", "/v1/kv/wait/b", NULL, 404, "");
+    consul_poll_start(&key, "/v1/kv/wait/a", index);
+    consul_poll_start(&tree, "/v1/kv/wait/?keys", store);
+    consul_poll_start(&absent, "/v1/kv/wait/b", store);
+    consul_expect("PUT", "/v1/kv/elsewhere", "1", 200, "true");
+    consul_expect("PUT", "/v1/kv/wait/a", "1", 200, "true"); /* Changes nothing */
+    consul_expect("PUT", "/v1/kv/wait/b", "2", 200, "true");
+    uint64_t made = consul_number("wait/b", "ModifyIndex");
+    assert_int_equal(consul_poll_end(&absent, 200, "\"Mg==\""), made);
+    assert_true(consul_poll_end(&tree, 200, "[\"wait/a\",\"wait/b\"]") >= made);
+    consul_expect("DELETE", "/v1/kv/wait?recurse", NULL, 200, "true");
+    assert_true(consul_poll_end(&key, 404, "") > made);
+}
+
+static void an_index_that_is_passed_is_answered_at_once(void **state)
+{
+    char path[128];
+
+    consul_expect("PUT", "/v1/kv/past/a", "1", 200, "true");
+    uint64_t index = consul_number("past/a", "ModifyIndex");
+    consul_expect("PUT", "/v1/kv/past/a", "2", 200, "true");
+    consul_expect("PUT", "/v1/kv/past/b", "2", 200, "true");
+    snprintf(path, sizeof(path), "/v1/kv/past/a?raw&index=%llu", (unsigned long long)index);
+    assert_int_equal(consul_expect("GET", path, NULL, 200, "2"),
+                     consul_number("past/a", "ModifyIndex"));
+    snprintf(path, sizeof(path), "/v1/kv/past/?keys&index=%llu", (unsigned long long)index);
+    assert_true(consul_expect("GET", path, NULL, 200, "[\"past/a\",\"past/b\"]") > index);
+    /* Of another cluster: the client begins anew, as its index falls. */
+    assert_true(consul_expect("GET", "/v1/kv/past/a?raw&index=1000000", NULL, 200, "2") < 1000000);
+    assert_true(consul_expect("GET", "/v1/kv/past/c?index=1000000", NULL, 404, "") < 1000000);
+    consul_expect("GET", "/v1/kv/past/a?raw&index=-1", NULL, 200, "2"); /* Some begin so */
+}
+
+static void when_the_time_is_over_the_index_stays(void **state)
+{
+    char path[128];
+
+    consul_expect("PUT", "/v1/kv/quiet/a", "1", 200, "true");
+    uint64_t index = consul_expect("GET", "/v1/kv/quiet/b", NULL, 404, "");
+    consul_expect("PUT", "/v1/kv/loud", "1", 200, "true");
+    snprintf(path, sizeof(path), "/v1/kv/quiet/a?raw&wait=0.05s&index=%llu",
+             (unsigned long long)index);
+    assert_int_equal(consul_expect("GET", path, NULL, 200, "1"), index);
+    snprintf(path, sizeof(path), "/v1/kv/quiet/b?wait=50ms&index=%llu", (unsigned long long)index);
+    assert_int_equal(consul_expect("GET", path, NULL, 404, ""), index);
+    snprintf(path, sizeof(path), "/v1/kv/quiet/?keys&stale&wait=50ms&index=%llu",
+             (unsigned long long)index);
+    assert_int_equal(consul_expect("GET", path, NULL, 200, "[\"quiet/a\"]"), index);
+}
+
+static void a_node_that_stops_answers_who_waits(void **state)
+{
+    struct consul_poll key, tree;
+
+    consul_expect("PUT", "/v1/kv/stop/a", "1", 200, "true");
+    uint64_t index = consul_expect("GET", "/v1/kv/stop/b", NULL, 404, "");
+    consul_poll_start(&key, "/v1/kv/stop/a?raw", index);
+    consul_poll_start(&tree, "/v1/kv/stop?keys", index);
+    cluster_node_stop(consul_cluster, consul_node);
+    assert_int_equal(consul_poll_end(&key, 200, "1"), index);
+    assert_int_equal(consul_poll_end(&tree, 200, "[\"stop/a\"]"), index);
+    cluster_node_run(consul_cluster, consul_node);
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_waits_is_woken_by_a_change_of_its_keys_alone),
+        cmocka_unit_test(an_index_that_is_passed_is_answered_at_once),
+        cmocka_unit_test(when_the_time_is_over_the_index_stays),
+        cmocka_unit_test(a_node_that_stops_answers_who_waits),
+    };
+
+    return CONSUL_RUN(tests);
+}

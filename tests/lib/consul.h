@@ -1,0 +1,48 @@
+/* Requests to Consul's API of a cluster of two: the leader, and a node that never leads. */
+#ifndef TIERKV_TESTS_CONSUL_H
+#define TIERKV_TESTS_CONSUL_H
+
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/test.h"
+
+#include <pthread.h>
+
+extern struct cluster *consul_cluster;
+extern size_t consul_node; /* That is asked; 0: the leader */
+
+/* Starts the cluster, and runs the tests on each node, with no keys at first. Returns how many failed. */
+int consul_run(const struct CMUnitTest *tests, size_t n);
+#define CONSUL_RUN(tests) consul_run(tests, sizeof(tests) / sizeof((tests)[0]))
+/* Waits until the cluster knows the version of all its members. Conditions and sessions need that. */
+void consul_wait_open(void);
+const char *consul_address(void);
+
+/* A blocking query on a thread of its own. */
+struct consul_poll {
+    pthread_t thread;
+    char path[128];
+    struct http_answer answer;
+};
+
+struct http_answer consul_ask(const char *method, const char *path, const char *body);
+/* Checks the status and the whole body. Returns X-Consul-Index; 0: there is none. */
+uint64_t consul_expect(const char *method, const char *path, const char *body, long status,
+                       const char *text);
+json_t *consul_get(const char *path);
+/* A number of a key's entry. */
+uint64_t consul_number(const char *key, const char *name);
+void consul_expect_stored(const char *key, const char *value);
+/* Returns when the request waits. */
+void consul_poll_start(struct consul_poll *poll, const char *path, uint64_t index);
+uint64_t consul_poll_end(struct consul_poll *poll, long status, const char *text);
+/* Makes a session. The caller frees its id. */
+char *consul_session_new(const char *body);
+/* PUT /v1/kv/KEY?CHANGE=SESSION must answer this. */
+void consul_expect_lock(const char *key, const char *change, const char *session, const char *body,
+                        const char *text);
+void consul_session_end(char *session);
+/* Whether the key's entry names that session; NULL: none. */
+bool consul_is_held_by(const char *key, const char *session);
+
+#endif
