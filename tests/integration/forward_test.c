@@ -266,7 +266,9 @@ static void who_waits_in_vain_at_any_node_hears_that_nothing_is_new(void **state
              strtol(http_header(&answer, "ETag") + 1, NULL, 10));
     expect(cluster, "GET", path, NULL, 304, "");
     expect(cluster, "GET", "/key/none?wait=200ms", NULL, 304, "");
+    expect(cluster, "GET", "/key/a?wait=10s&after=0&meta", NULL, 200, "\"version\":");
     /* No node has that revision. */
+    expect(cluster, "GET", "/watch?key=a&after=99999", NULL, 410, "compacted");
     expect(cluster, "GET", "/key/a?wait=10s&after=99999", NULL, 200, "\"a\":\"0\"");
     http_free(&answer);
     cluster_stop(cluster);

@@ -12,8 +12,11 @@
 #include "api/native/watch_state.h"
 #include "api/native/watch_stream.h"
 #include "api/native/watch_text.h"
+#include "base/clock.h"
 #include "http/buffers.h"
+#include "http/forward.h"
 #include "http/parameters.h"
+#include "http/request.h"
 #include "http/respond.h"
 #include "http/watching.h"
 
@@ -109,6 +112,15 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct watch_query *q
 
 /* ---- Long polls ---- */
 
+struct long_poll {
+    struct waiter waiter;   /* First */
+    struct range_keys keys; /* In the request's pool */
+    uint64_t after, until_ms;
+};
+
+static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
+                       uint64_t after, uint64_t wait_ms);
+
 static void poll_answer(h2o_req_t *req, struct loop *loop, struct watch_page *page)
 {
     struct page_text *text = watch_text_of(page, WATCH_POLL);
@@ -128,6 +140,45 @@ static void poll_deliver(struct waiter *waiter, struct watch_page *page)
     poll_answer(waiter_take(waiter), loop, page);
 }
 
+static void poll_refuse(h2o_req_t *req, struct loop *loop, uint64_t revision, uint64_t oldest)
+{
+    value_answer_compacted(req, loop, oldest,
+                           "the changes after revision %" PRIu64 " are gone: list the keys anew",
+                           revision);
+}
+
+/* This node has what the leader has, so it answers as the leader would. */
+static void caught_up(struct request *request, const struct replica_operation *operation)
+{
+    const struct long_poll *poll = request->own;
+    struct loop *loop = request->loop;
+    uint64_t now = clock_now_ms();
+
+    if (operation->status != 0) {
+        respond_replica_error(request, operation->status, false);
+    } else if (poll->after > subscriber_applied(loop)) {
+        poll_refuse(request_take(request), loop, poll->after, 0);
+    } else {
+        poll_watch(request_take(request), loop, &poll->keys, poll->after,
+                   poll->until_ms > now ? poll->until_ms - now : 0);
+    }
+}
+
+/* This node lacks the client's revision. */
+static void leader_ask(struct long_poll *poll)
+{
+    struct loop *loop = poll->waiter.loop;
+    h2o_req_t *req = waiter_take(&poll->waiter);
+    struct request *request;
+
+    if (!forward_wanted(req, loop)) {
+        respond_redirect(req, loop);
+    } else if ((request = request_new(req, loop)) != NULL) {
+        request->own = poll;
+        request_submit_consistent(request, caught_up);
+    }
+}
+
 static void poll_end(struct waiter *waiter, enum waiter_end end)
 {
     struct loop *loop = waiter->loop;
@@ -140,11 +191,9 @@ static void poll_end(struct waiter *waiter, enum waiter_end end)
         n = snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"events\":[]}\n", revision);
         respond_json(waiter_take(waiter), loop, 200, text, (size_t)n);
     } else if (end == WAITER_COMPACTED) {
-        value_answer_compacted(
-            waiter_take(waiter), loop, oldest,
-            "the changes after revision %" PRIu64 " are gone: list the keys anew", revision);
+        poll_refuse(waiter_take(waiter), loop, revision, oldest);
     } else if (end == WAITER_AHEAD) {
-        respond_redirect(waiter_take(waiter), loop);
+        leader_ask((struct long_poll *)waiter);
     } else {
         waiter_error(waiter, end, &code, &message);
         respond_unavailable(waiter_take(waiter), loop, code, message, OUTCOME_NONE);
@@ -155,10 +204,18 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
                        uint64_t after, uint64_t wait_ms)
 {
     static const struct waiter_type poll_type = {.deliver = poll_deliver, .end = poll_end};
-    struct waiter *waiter = waiter_new(req, loop, sizeof(*waiter));
+    struct long_poll *poll = waiter_new(req, loop, sizeof(*poll));
 
-    if (waiter != NULL && waiter_begin(waiter, &poll_type, keys, after, wait_ms)) {
-        waiter_ready(waiter);
+    if (poll == NULL) {
+        return;
+    }
+    poll->keys = *keys;
+    poll->keys.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
+    poll->keys.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
+    poll->after = after;
+    poll->until_ms = clock_now_ms() + wait_ms;
+    if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
+        waiter_ready(&poll->waiter);
     }
 }
 
