@@ -81,6 +81,7 @@ static void names_have_any_bytes_and_are_the_native_keys(void **state)
     assert_true(http_says(consul_address(), "/key/%C3%A7/../x//y%20+?raw&level=stale", 200, "1"));
     consul_expect("PUT", "/v1/kv/b%FF%22", "2", 200, "true");
     consul_expect("GET", "/v1/kv/b?keys", NULL, 200, "[\"b\\ufffd\\\"\"]");
+    consul_expect("GET", "/v1/kv/b?keys&pretty", NULL, 200, "[\n    \"b\\ufffd\\\"\"\n]\n");
     consul_expect("DELETE", "/v1/kv/b%FF%22", NULL, 200, "true");
 }
 
@@ -233,6 +234,7 @@ static void errors_are_the_texts_of_consul(void **state)
     consul_expect("PUT", "/v1/kv/a?acquire=x", "x", 500, "invalid session \"x\"");
     consul_expect("POST", "/v1/kv/a", "x", 405, "method POST not allowed");
     consul_expect("GET", "/v1/acl/tokens", NULL, 401, "ACL support disabled");
+    consul_expect("PUT", "/v1/kv/a?cas=", "x", 400, "Invalid cas: parsing \"\": invalid syntax");
     memset(large, 'x', 65537);
     large[65537] = '\0';
     consul_expect("PUT", "/v1/kv/a", large, 413,

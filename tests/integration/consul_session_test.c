@@ -17,6 +17,9 @@ static void one_session_at_a_time_holds_a_key(void **state)
     assert_true(consul_is_held_by("lock", first));
     consul_expect_lock("lock", "acquire", second, "2", "false");
     consul_expect_lock("lock", "acquire", first, "3", "true"); /* Again: the value changes */
+    uint64_t index = consul_number("lock", "ModifyIndex");
+    consul_expect_lock("lock", "acquire", first, "3", "true");
+    assert_int_equal(consul_number("lock", "ModifyIndex"), index);
     assert_int_equal(consul_number("lock", "LockIndex"), 1);
     consul_expect("PUT", "/v1/kv/lock", "4", 200, "true"); /* Locks are advisory */
     assert_true(consul_is_held_by("lock", first));
@@ -93,6 +96,29 @@ static void an_ended_session_acquires_nothing(void **state)
     consul_expect("PUT", "/v1/session/create", "{\"Checks\":[\"x\"]}", 500,
                   "Missing check 'x' registration");
     consul_expect("GET", "/v1/session/create", NULL, 405, "method GET not allowed");
+}
+
+static void who_waits_for_sessions_sees_them_begin_and_end(void **state)
+{
+    struct consul_poll list, info;
+    char path[96];
+    uint64_t index = consul_expect("GET", "/v1/session/list", NULL, 200, "[]");
+
+    snprintf(path, sizeof(path), "/v1/session/list?wait=10ms&index=%llu",
+             (unsigned long long)index);
+    consul_expect("PUT", "/v1/kv/elsewhere", "1", 200, "true");
+    assert_int_equal(consul_expect("GET", path, NULL, 200, "[]"), index);
+    assert_true(consul_expect("GET", "/v1/session/list?stale&index=999999", NULL, 200, "[]") <
+                999999);
+    consul_poll_start(&list, "/v1/session/list", index);
+    char *session = consul_session_new("");
+    uint64_t made = consul_poll_end(&list, 200, session);
+    assert_true(made > index);
+    snprintf(path, sizeof(path), "/v1/session/info/%s", session);
+    consul_poll_start(&info, path, made);
+    consul_session_end(consul_session_new("")); /* No news of that one */
+    consul_session_end(session);
+    assert_true(consul_poll_end(&info, 200, "[]") > made);
 }
 
 static bool acquires(const char *key, const char *session)
@@ -204,6 +230,7 @@ int main(void)
         cmocka_unit_test(one_session_at_a_time_holds_a_key),
         cmocka_unit_test(a_session_is_shown_as_it_was_made),
         cmocka_unit_test(an_ended_session_acquires_nothing),
+        cmocka_unit_test(who_waits_for_sessions_sees_them_begin_and_end),
         cmocka_unit_test(a_key_is_free_after_the_lock_delay),
         cmocka_unit_test(a_session_ends_after_twice_its_ttl_and_wakes_who_waits_for_a_tree),
     };

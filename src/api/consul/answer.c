@@ -1,6 +1,7 @@
 /* See answer.h. */
 #include "api/consul/answer.h"
 
+#include "api/consul/query.h"
 #include "base/metrics.h"
 #include "http/buffers.h"
 #include "http/json_text.h"
@@ -9,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define PRETTY_BYTES_MAX (1u << 20) /* Nobody reads longer answers by eye */
 
 static bool is_head(const h2o_req_t *req)
 {
@@ -94,10 +97,52 @@ static void bytes_free(void *pointer)
     free(*(char **)pointer);
 }
 
+static void line_begin(struct text *json, size_t depth)
+{
+    text_add_string(json, "\n");
+    for (size_t i = 0; i < depth; i++) {
+        text_add_string(json, "    ");
+    }
+}
+
+/* Works on the text, since jansson cannot hold all flags. */
+static void json_indent(struct text *json)
+{
+    struct text indented = {0};
+    size_t depth = 0;
+
+    for (size_t i = 0, n; i < json->n; i += n) {
+        const char *at = json->bytes + i;
+        bool opens = *at == '{' || *at == '[';
+        n = opens && (at[1] == '}' || at[1] == ']') ? 2 : 1;
+        if (*at == '"') {
+            while (at[n] != '"') {
+                n += at[n] == '\\' ? 2 : 1;
+            }
+            n++;
+        } else if (*at == '}' || *at == ']') {
+            line_begin(&indented, --depth);
+        }
+        text_add(&indented, at, n);
+        if (*at == ':') {
+            text_add_string(&indented, " ");
+        } else if (*at == ',' || (opens && n == 1)) {
+            depth += opens;
+            line_begin(&indented, depth);
+        }
+    }
+    line_begin(&indented, 0);
+    free(json->bytes);
+    *json = indented;
+}
+
 void answer_json(h2o_req_t *req, struct loop *loop, struct text *json)
 {
     char **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), bytes_free);
 
+    if (!json->failed && json->n <= PRETTY_BYTES_MAX && query_has(req, "pretty")) {
+        json_indent(json);
+    }
     *hook = json->bytes;
     if (json->failed) {
         answer_text(req, loop, 500, "out of memory");

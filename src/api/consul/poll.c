@@ -32,6 +32,15 @@ static void changed(struct waiter *waiter, struct watch_page *page)
     poll_ask(waiter_take(waiter), loop, poll);
 }
 
+void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll)
+{
+    if (atomic_load(&loop->stopping)) { /* Nobody may be there to ask */
+        poll->options.level = URI_LEVEL_STALE;
+    }
+    poll->is_last = poll->is_over = true;
+    poll_ask(req, loop, poll);
+}
+
 static void ended(struct waiter *waiter, enum waiter_end end)
 {
     struct poll *poll = ((struct poll_waiter *)waiter)->poll;
@@ -49,13 +58,10 @@ static void ended(struct waiter *waiter, enum waiter_end end)
     case WAITER_AHEAD: /* The leader says whether there is such a revision */
         poll->options.level = URI_LEVEL_CONSISTENT;
         break;
-    case WAITER_STOPPING: /* Nobody may be there to ask */
-        poll->options.level = URI_LEVEL_STALE;
-        poll->is_last = poll->is_over = true;
-        break;
+    case WAITER_STOPPING:
     case WAITER_TIME_OVER:
-        poll->is_last = poll->is_over = true;
-        break;
+        poll_end(req, loop, poll);
+        return;
     case WAITER_COMPACTED: /* Nobody can tell whether there is something newer */
         poll->is_last = true;
     }

@@ -35,6 +35,8 @@ void poll_begin(h2o_req_t *req, struct loop *loop, struct poll *poll);
 void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll);
 /* There is nothing newer than that revision: waits for more, then reads again. */
 void poll_wait(struct request *request, uint64_t after);
+/* Nothing newer has come in time: reads once more. */
+void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll);
 /* The index of the answer, for data of that revision. */
 uint64_t poll_index(const struct poll *poll, uint64_t revision);
 

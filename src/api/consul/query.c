@@ -2,7 +2,7 @@
 #include "api/consul/query.h"
 
 #include "api/consul/answer.h"
-#include "http/parameters.h"
+#include "api/consul/duration.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -76,7 +76,7 @@ bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t 
     h2o_iovec_t value = query_value(req, name);
     char text[160];
 
-    if (value.len == 0 || digits_read(value.base, ret_number)) {
+    if (value.base == NULL || digits_read(value.base, ret_number)) {
         return true;
     }
     snprintf(text, sizeof(text), "Invalid %s: parsing \"%.64s\": invalid syntax", name, value.base);
@@ -113,8 +113,7 @@ static bool wait_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
     h2o_iovec_t value = query_value(req, "wait");
     uint64_t ms = 0;
 
-    if (value.len > 0 && !h2o_memis(value.base, value.len, H2O_STRLIT("0")) &&
-        !parameter_duration_read(value.base, &ms)) {
+    if (value.len > 0 && !consul_duration_read(value.base, &ms)) {
         answer_text(req, loop, 400, "Invalid wait time");
         return false;
     }

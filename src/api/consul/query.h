@@ -10,7 +10,7 @@ bool query_has(const h2o_req_t *req, const char *name);
 /* The first value, decoded, with a NUL behind it. `base` is NULL if there is no such parameter. Lives in the
  * request's pool. */
 h2o_iovec_t query_value(h2o_req_t *req, const char *name);
-/* Reads a number of 64 bits. An absent or empty one leaves *ret_number as it is. Returns false if it is no
+/* Reads a number of 64 bits. An absent one leaves *ret_number as it is. Returns false if it is no
  * number. The request is then answered. */
 bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t *ret_number);
 

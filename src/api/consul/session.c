@@ -3,11 +3,15 @@
 #include "api/consul/session.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/entry.h"
 #include "api/consul/lease_look.h"
+#include "api/consul/naming/writes.h"
 #include "api/consul/poll.h"
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
+#include "api/consul/tree.h"
 #include "base/clock.h"
+#include "http/topics.h"
 
 #include <endian.h>
 #include <inttypes.h>
@@ -16,8 +20,9 @@
 #include <string.h>
 
 #define LEASE_MS_FOREVER (UINT64_C(1) << 42)
-#define PAGE_ROWS_MAX    1000
-#define PAGE_BYTES_MAX   (1u << 20)
+#define PAGE_ROWS_MAX    10000
+#define PAGE_BYTES_MAX   (4u << 20)
+#define WAITS_MAX        64 /* Each takes memory of the request. Then it is answered, and comes again */
 #define TEXT_BEGIN       ",\"Name\":" /* Other leases have other texts */
 
 /* ---- Their JSON ---- */
@@ -49,7 +54,9 @@ struct session {
     struct loop *loop;
     uint64_t lease;
     const char *id;   /* As the client has sent it */
-    const char *node; /* Of a list; NULL: all */
+    struct text node; /* What the texts of a list must contain; empty: nothing */
+    uint64_t stamp;   /* Before the read: no session has begun or ended after this revision */
+    unsigned n_waits;
     struct text json;
     struct tiers_range range;
     bool reading;
@@ -63,6 +70,7 @@ static void session_disposed(void *pointer)
     if (session->reading) {
         tiers_reader_range_cancel(session->loop->reader, &session->range);
     }
+    free(session->node.bytes);
     free(session->json.bytes);
 }
 
@@ -75,8 +83,56 @@ static void json_send(struct session *session)
 
     text_add_string(&json, "]");
     session->json = (struct text){0};
-    answer_add_index(req, loop, session->poll.applied);
+    uint64_t applied = session->poll.applied;
+    answer_add_index(
+        req, loop, poll_index(&session->poll, applied > session->stamp ? applied : session->stamp));
     answer_json(req, loop, &json);
+}
+
+/* ---- Waiting ---- */
+
+static void read_begin(struct session *session, struct request *request)
+{
+    session->request = request;
+    session->stamp = naming_registry_stamp(session->loop->server->options.naming,
+                                           naming_topic(NAMING_OF_SESSIONS, ""));
+}
+
+static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
+{
+    struct poll *poll = context;
+
+    if (end == TOPIC_NO_LEADER) {
+        answer_text(req, loop, 500, "No cluster leader");
+    } else if (end == TOPIC_UNCHANGED) {
+        poll_end(req, loop, poll);
+    } else {
+        poll_ask(req, loop, poll);
+    }
+}
+
+/* Whether the client knows what has changed up to that revision. It then waits for the next change. */
+static bool waits(struct session *session, uint64_t changed)
+{
+    struct poll *poll = &session->poll;
+    const struct topic_wait wait = {.topic = naming_topic(NAMING_OF_SESSIONS, ""),
+                                    .after = session->stamp,
+                                    .until_ms = poll->until_ms,
+                                    .ended = wait_ended,
+                                    .context = poll};
+
+    if (poll->options.index == 0 || poll->is_last || changed > poll->options.index ||
+        ++session->n_waits > WAITS_MAX) {
+        return false;
+    }
+    if (poll->options.index >
+        poll->applied) { /* The leader says whether there is such a revision */
+        poll->options.level = URI_LEVEL_CONSISTENT;
+        poll_ask(request_take(session->request), session->loop, poll);
+    } else {
+        topic_wait(request_take(session->request), session->loop, &wait);
+    }
+    return true;
 }
 
 /* ---- One session ---- */
@@ -103,6 +159,9 @@ static void looked(struct lease_look *look, int status, const struct tiers_recor
         answer_tiers_error(request_take(session->request), loop, status);
         return;
     }
+    if (waits(session, status == 0 ? tiers_record_meta(row)->create_revision : session->stamp)) {
+        return;
+    }
     text_add_string(&session->json, "[");
     if (status == 0) {
         const char *text = replica_lease_text(tiers_record_value(row), row->value_len, &n);
@@ -117,7 +176,7 @@ static void info_read(struct request *request)
     struct session *session = request->own;
     struct lease_look *look = lease_look_new(request->req, request->loop);
 
-    session->request = request;
+    read_begin(session, request);
     look->owner = session;
     look->done = looked;
     lease_look(look, session->lease);
@@ -140,13 +199,7 @@ static void renewed(struct request *request, const struct replica_operation *ope
 
 static bool is_wanted(const struct session *session, const char *text, size_t n)
 {
-    char part[160];
-
-    if (session->node == NULL) {
-        return true;
-    }
-    snprintf(part, sizeof(part), ",\"Node\":\"%.128s\",", session->node);
-    return h2o_strstr(text, n, part, strlen(part)) != SIZE_MAX;
+    return session->node.n == 0 || memmem(text, n, session->node.bytes, session->node.n) != NULL;
 }
 
 static void page_read(struct session *session, size_t from_len);
@@ -174,7 +227,9 @@ static void page_done(struct tiers_range *range, int status)
             session_write(&session->json, be64toh(lease), text, n, row->meta.create_revision);
         }
     }
-    if (range->more && row != NULL) {
+    if (session->json.n > TREE_BYTES_MAX) {
+        answer_too_large(request_take(session->request), session->loop);
+    } else if (range->more && row != NULL) {
         page_read(session,
                   range_key_end(row->key, row->key_len, TIERS_KEY_BYTES_MAX, session->from));
     } else {
@@ -208,7 +263,10 @@ static void list_read(struct request *request)
 {
     struct session *session = request->own;
 
-    session->request = request;
+    read_begin(session, request);
+    if (waits(session, session->stamp)) {
+        return;
+    }
     text_add_string(&session->json, "[");
     replica_lease_key(0, session->from);
     replica_lease_key(UINT64_MAX, session->end);
@@ -245,31 +303,25 @@ static void ended(struct request *request, const struct replica_operation *opera
 
 /* ---- New sessions ---- */
 
-static void created(struct request *request, const struct replica_operation *operation)
+static void bound(struct request *request)
 {
     const struct session *session = request->own;
     struct loop *loop = request->loop;
     char id[SESSION_ID_BYTES];
 
-    if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-        return;
-    }
     session_id_print(session->lease, id);
     answer_value(request_take(request), loop, json_pack("{s:s}", "ID", id));
 }
 
-static bool is_member(void *context, const char *name)
+static void created(struct request *request, const struct replica_operation *operation)
 {
-    const struct loop *loop = context;
-    struct replica_status status;
-    bool found = false;
+    const struct session *session = request->own;
 
-    replica_status(loop->server->options.replica, &status);
-    for (size_t i = 0; i < status.n_members; i++) {
-        found = found || strcmp(status.members[i].name, name) == 0;
+    if (operation->status != 0) {
+        answer_replica_error(request, operation->status);
+    } else {
+        naming_session_bind(request, session->lease, bound);
     }
-    return found;
 }
 
 static void session_create(struct request *request)
@@ -279,8 +331,8 @@ static void session_create(struct request *request)
     const h2o_iovec_t body_text = request->req->entity;
     struct session_body body;
     char error_text[160];
-    int status = session_body_read(body_text.base, body_text.len, loop->server->options.name,
-                                   is_member, loop, &body, error_text);
+    int status = session_body_read(body_text.base, body_text.len, loop->server->options.name, &body,
+                                   error_text);
 
     if (status != 0) {
         answer_text(request_take(request), loop, status, error_text);
@@ -298,7 +350,7 @@ static void session_create(struct request *request)
                                   .flags = body.ttl_ms > 0 ? 2 * body.ttl_ms : LEASE_MS_FOREVER,
                                   .expires_ms = kind | body.delay_ms << COMMAND_LEASE_DELAY_SHIFT};
     if (op.value_len > COMMAND_LEASE_TEXT_MAX) {
-        answer_text(request_take(request), loop, 400, "The session's name is too long");
+        answer_text(request_take(request), loop, 400, "The session's name and checks are too long");
     } else {
         submit(request, replica_command_new(COMMAND_LEASE_SET, &op, 1), created);
     }
@@ -344,7 +396,7 @@ static void begin(h2o_req_t *req, struct loop *loop, size_t route, struct sessio
 {
     if (strcmp(routes[route].method, "GET") == 0) {
         session->poll.read = routes[route].begin;
-        session->poll.reads_first = true; /* And does not wait */
+        session->poll.reads_first = true;
         poll_begin(req, loop, &session->poll);
     } else if (query_check(req, loop) && (session->request = request_new(req, loop)) != NULL) {
         session->request->own = session;
@@ -373,8 +425,17 @@ void session_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
         argument[decoded > 0 ? decoded : 0] = '\0';
         session->id = argument;
         session->lease = session_id_read(argument, strlen(argument));
-        session->node = strcmp(routes[i].path, "node/") == 0 ? argument : NULL;
-        begin(req, loop, i, session);
+        bool of_node = strcmp(routes[i].path, "node/") == 0;
+        if (of_node) {
+            text_add_string(&session->node, ",\"Node\":");
+            entry_write_key(&session->node, argument, strlen(argument));
+            session->json.failed = session->node.failed;
+        }
+        if (has_argument && decoded <= 0) {
+            answer_text(req, loop, 400, of_node ? "Missing node name" : "Missing session");
+        } else {
+            begin(req, loop, i, session);
+        }
         return;
     }
     answer_text(req, loop, 404, "");

@@ -2,7 +2,7 @@
  * knows are ignored, as in Consul. */
 #include "api/consul/session_body.h"
 
-#include "http/parameters.h"
+#include "api/consul/duration.h"
 #include "raft/replica.h"
 
 #include <jansson.h>
@@ -38,34 +38,32 @@ static const char *text_of(json_t *root, const char *name)
     return text != NULL ? text : "";
 }
 
-/* Numbers are nanoseconds. Those below 1000 are seconds if that is allowed. */
-static bool duration_read(const json_t *value, bool seconds, uint64_t *ret_ms)
+/* Numbers below 1000 are seconds, others nanoseconds. */
+static bool duration_read(const json_t *value, uint64_t *ret_ms)
 {
     const char *text = json_string_value(value);
 
     if (json_is_number(value)) {
         double number = json_number_value(value);
-        *ret_ms = (uint64_t)(number < 0                 ? 0
-                             : seconds && number < 1000 ? number * 1000
-                                                        : number / 1e6);
-        return number >= 0;
+        return consul_duration_of_ns(number < 1000 ? number * 1e9 : number, ret_ms);
     }
-    if (text != NULL && (*text == '\0' || strcmp(text, "0") == 0)) {
-        *ret_ms = 0;
-        return true;
-    }
-    return text != NULL && parameter_duration_read(text, ret_ms);
+    return text != NULL && consul_duration_read(*text != '\0' ? text : "0", ret_ms);
 }
 
-/* The only check is that of the node. */
-static const char *unknown_check(json_t *root, const char *name)
+/* The name of a member that has another type than it should; NULL: there is none. */
+static const char *mistyped_find(json_t *root)
 {
-    const json_t *checks = member(root, name);
+    static const struct {
+        const char *name;
+        json_type type;
+    } members[] = {{"Name", JSON_STRING},      {"Node", JSON_STRING},
+                   {"Behavior", JSON_STRING},  {"Checks", JSON_ARRAY},
+                   {"NodeChecks", JSON_ARRAY}, {"ServiceChecks", JSON_ARRAY}};
 
-    for (size_t i = 0; i < json_array_size(checks); i++) {
-        const char *check = json_string_value(json_array_get(checks, i));
-        if (check == NULL || strcmp(check, CHECK_OF_NODE) != 0) {
-            return check != NULL ? check : "";
+    for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+        const json_t *value = member(root, members[i].name);
+        if (value != NULL && json_typeof(value) != members[i].type) {
+            return members[i].name;
         }
     }
     return NULL;
@@ -86,13 +84,13 @@ static int times_read(json_t *root, struct session_body *body, char error_text[s
     const json_t *ttl = member(root, "TTL"), *delay = member(root, "LockDelay");
 
     if (ttl != NULL &&
-        (!duration_read(ttl, false, &body->ttl_ms) ||
+        (!duration_read(ttl, &body->ttl_ms) ||
          (body->ttl_ms != 0 && (body->ttl_ms < TTL_MS_MIN || body->ttl_ms > TTL_MS_MAX)))) {
         return refuse(error_text, 500, "Invalid Session TTL '%.40s', must be between [1s=24h0m0s]",
                       text_of(root, "TTL"));
     }
     body->delay_ms = DELAY_MS_DEFAULT;
-    if (delay != NULL && !duration_read(delay, true, &body->delay_ms)) {
+    if (delay != NULL && !duration_read(delay, &body->delay_ms)) {
         return refuse(error_text, 400, "Request decode failed: invalid LockDelay '%.40s'",
                       text_of(root, "LockDelay"));
     }
@@ -104,13 +102,21 @@ static int times_read(json_t *root, struct session_body *body, char error_text[s
 
 static char *text_make(json_t *root, const struct session_body *body, const char *node)
 {
-    json_t *object =
-        json_pack("{s:s, s:s, s:I, s:s, s:s, s:[s], s:n, s:[s]}", "Name", text_of(root, "Name"),
-                  "Node", node, "LockDelay", (json_int_t)body->delay_ms * 1000000, "Behavior",
-                  body->deletes ? "delete" : "release", "TTL", text_of(root, "TTL"), "NodeChecks",
-                  CHECK_OF_NODE, "ServiceChecks", "Checks", CHECK_OF_NODE);
+    json_t *checks = member(root, "NodeChecks"), *older = member(root, "Checks");
+    char ttl[32]; /* Clients compute their renewals from the text */
+
+    checks = checks != NULL ? checks : older;
+    checks = checks != NULL ? json_incref(checks) : json_pack("[s]", CHECK_OF_NODE);
+    snprintf(ttl, sizeof(ttl), "%.9gs", (double)body->ttl_ms / 1000);
+    json_t *object = json_pack(
+        "{s:s, s:s, s:I, s:s, s:s, s:O, s:O?, s:O}", "Name", text_of(root, "Name"), "Node", node,
+        "LockDelay", (json_int_t)body->delay_ms * 1000000, "Behavior",
+        body->deletes ? "delete" : "release", "TTL",
+        json_is_number(member(root, "TTL")) ? ttl : text_of(root, "TTL"), "NodeChecks", checks,
+        "ServiceChecks", member(root, "ServiceChecks"), "Checks", older != NULL ? older : checks);
     char *text = json_dumps(object, JSON_COMPACT);
 
+    json_decref(checks);
     json_decref(object);
     if (text != NULL) {
         text[0] = ','; /* In place of the brace */
@@ -120,10 +126,10 @@ static char *text_make(json_t *root, const struct session_body *body, const char
 }
 
 static int members_read(json_t *root, const char *node,
-                        bool (*is_node)(void *context, const char *name), void *context,
+
                         struct session_body *body, char error_text[static 160])
 {
-    static const char *const lists[] = {"Checks", "NodeChecks", "ServiceChecks"};
+    const char *mistyped = mistyped_find(root);
     const char *behavior = text_of(root, "Behavior"), *other = text_of(root, "Node");
     int status = times_read(root, body, error_text);
 
@@ -134,33 +140,28 @@ static int members_read(json_t *root, const char *node,
     if (!body->deletes && *behavior != '\0' && strcmp(behavior, "release") != 0) {
         return refuse(error_text, 500, "Invalid Behavior setting '%.40s'", behavior);
     }
-    if (*other != '\0' && strcmp(other, node) != 0 && !is_node(context, other)) {
-        return refuse(error_text, 500, "Missing node registration%s", "");
-    }
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        const char *check = unknown_check(root, lists[i]);
-        if (check != NULL) {
-            return refuse(error_text, 500, "Missing check '%.64s' registration", check);
-        }
+    if (mistyped != NULL) {
+        return refuse(error_text, 400, "Request decode failed: %s has a wrong type", mistyped);
     }
     body->text = text_make(root, body, *other != '\0' ? other : node);
     return body->text != NULL ? 0 : refuse(error_text, 500, "out of memory%s", "");
 }
 
 int session_body_read(const char *bytes, size_t n, const char *node,
-                      bool (*is_node)(void *context, const char *name), void *context,
+
                       struct session_body *ret_body, char error_text[static 160])
 {
-    json_error_t error;
-    json_t *root = n == 0 ? json_object() : json_loadb(bytes, n, 0, &error);
+    json_error_t error = {0};
+    json_t *root = n == 0 ? json_object() : json_loadb(bytes, n, JSON_DECODE_ANY, &error);
     int status;
 
     *ret_body = (struct session_body){0};
-    if (!json_is_object(root)) {
-        json_decref(root);
-        return refuse(error_text, 400, "Request decode failed: %.100s", error.text);
+    if (!json_is_object(root) && !json_is_null(root)) {
+        status = refuse(error_text, 400, "Request decode failed: %.100s",
+                        root == NULL ? error.text : "the body is no object");
+    } else {
+        status = members_read(root, node, ret_body, error_text);
     }
-    status = members_read(root, node, is_node, context, ret_body, error_text);
     json_decref(root);
     return status;
 }

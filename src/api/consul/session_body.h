@@ -15,10 +15,9 @@ struct session_body {
     char *text;
 };
 
-/* `node` is this node's name, and `is_node` tells whether another name is a member's. Returns 0, or the status
- * of an error with its text. */
+/* `node` is this node's name. Returns 0, or the status of an error with its text. */
 int session_body_read(const char *bytes, size_t n, const char *node,
-                      bool (*is_node)(void *context, const char *name), void *context,
+
                       struct session_body *ret_body, char error_text[static 160]);
 
 #endif

@@ -389,6 +389,8 @@ void consul_txn_endpoint(h2o_req_t *req, struct loop *loop)
     }
     if (req->entity.len > options->max_body_bytes) {
         answer_text(req, loop, 413, "Request body too large");
+    } else if (req->entity.len == 0) {
+        answer_text(req, loop, 400, "Failed to parse body: EOF");
     } else if (!txn_ops_read(req->entity.base, req->entity.len, options->max_value_bytes,
                              &txn->body, &error)) {
         answer_text(req, loop, error.status, error.message);

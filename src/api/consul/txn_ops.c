@@ -93,9 +93,11 @@ static bool op_read(const struct body_object *object, size_t value_bytes_max, st
         !text_read(object, "Key", &op->key, &op->key_len) ||
         !text_read(object, "Value", &op->value, &op->value_len) ||
         !text_read(object, "Session", &session, &session_len) ||
-        !number_read(object, "Flags", &op->flags) || !number_read(object, "Index", &op->index) ||
-        !base64_decode_in_place((char *)(uintptr_t)op->value, op->value_len, &op->value_len)) {
+        !number_read(object, "Flags", &op->flags) || !number_read(object, "Index", &op->index)) {
         return body_refuse(error, 400, "", "Failed to parse body: a member has a wrong type");
+    }
+    if (!base64_decode_in_place((char *)(uintptr_t)op->value, op->value_len, &op->value_len)) {
+        return body_refuse(error, 400, "", "Failed to parse body: a Value is not base64");
     }
     if (!verb_read(verb, verb_len, &op->verb)) {
         return body_refuse(error, 400, "", "unknown KV verb \"%.*s\"",
@@ -182,9 +184,7 @@ bool txn_ops_read(const char *bytes, size_t n, size_t value_bytes_max, struct tx
         return body_refuse(ret_error, 500, "", "out of memory");
     }
     memcpy(text, before, sizeof(before) - 1);
-    if (n > 0) {
-        memcpy(text + sizeof(before) - 1, bytes, n);
-    }
+    memcpy(text + sizeof(before) - 1, bytes, n);
     text[size - 1] = '}';
     valid = body_object_read(text, size, 1, &root, ret_error) &&
             elements_read(ret_body, &root, value_bytes_max, ret_error);

@@ -6,6 +6,7 @@
  *
  * Conditions and locks are checked by the state machine, so that their answers are final. */
 #include "api/consul/answer.h"
+#include "api/consul/entry.h"
 #include "api/consul/kv.h"
 #include "api/consul/lease_look.h"
 #include "api/consul/query.h"
@@ -27,7 +28,9 @@ struct write {
     bool has_cas;
     uint64_t cas;
     h2o_iovec_t session;
-    uint64_t lease; /* Of the session; 0: there can be none */
+    bool acquires;
+    uint64_t lease;     /* Of the session; 0: there can be none */
+    uint64_t unchanged; /* The key is as the client wants it, at this revision; or 0 */
     unsigned attempts;
     bool is_confirmed; /* What this node reads is what the leader has */
 };
@@ -143,6 +146,8 @@ static void confirmed(struct request *request, const struct replica_operation *o
     request_read(request);
 }
 
+static void lock_submit(struct request *request);
+
 /* A value that cannot be read counts as different: the write replaces it. */
 static void present_read(struct request *request, int status, const struct tiers_record *record)
 {
@@ -151,14 +156,18 @@ static void present_read(struct request *request, int status, const struct tiers
     bool is_equal = status == 0 && tiers_record_meta(record)->flags == write->flags &&
                     h2o_memis(tiers_record_value(record), record->value_len, write->value.base,
                               write->value.len) &&
-                    (!write->has_cas || write->cas == revision);
+                    (!write->has_cas || write->cas == revision) &&
+                    (!write->acquires || entry_of_record(record).claims.holder == write->lease);
 
     if (status == 0) {
         tiers_record_release(record);
     } else if (status != TIERS_NOT_FOUND) {
         write->attempts = ATTEMPTS_MAX;
     }
-    if (!is_equal) {
+    write->unchanged = is_equal ? revision : 0;
+    if (write->acquires) {
+        lock_submit(request);
+    } else if (!is_equal) {
         put_submit(request, revision);
     } else if (write->is_confirmed) {
         finish(request, true);
@@ -230,6 +239,33 @@ static struct command_op lock_op(const struct request *request, enum command_op_
                                .lease = write->lease};
 }
 
+static void hold_checked(struct request *request, const struct replica_operation *operation)
+{
+    struct write *write = request->own;
+
+    if (operation->status == REPLICA_REFUSED) {
+        write->unchanged = 0;
+        lock_submit(request);
+    } else {
+        acquired(request, operation);
+    }
+}
+
+/* A holder that changes nothing wakes nobody. Only the state machine knows that its session lasts. */
+static void lock_submit(struct request *request)
+{
+    const struct write *write = request->own;
+
+    if (write->unchanged != 0) {
+        struct command_op ops[] = {guard(request, write->unchanged), guard(request, write->lease)};
+        ops[1].options = COMMAND_GUARD(COMMAND_HOLDER, COMMAND_EQUAL);
+        submit(request, COMMAND_TXN, ops, 2, hold_checked);
+    } else {
+        const struct command_op op = lock_op(request, COMMAND_OP_LOCK);
+        submit(request, COMMAND_TXN, &op, 1, acquired);
+    }
+}
+
 static void released(struct request *request, const struct replica_operation *operation)
 {
     if (has_outcome(request, operation)) {
@@ -237,18 +273,19 @@ static void released(struct request *request, const struct replica_operation *op
     }
 }
 
-static void lock_change(struct request *request, bool acquires)
+static void lock_change(struct request *request)
 {
     const struct write *write = request->own;
 
-    if (write->lease == 0 && acquires) {
+    if (write->lease == 0 && write->acquires) {
         session_refuse(request);
     } else if (write->lease == 0) {
         finish(request, false);
+    } else if (write->acquires) {
+        request_read(request);
     } else {
-        const struct command_op op =
-            lock_op(request, acquires ? COMMAND_OP_LOCK : COMMAND_OP_UNLOCK);
-        submit(request, COMMAND_TXN, &op, 1, acquires ? acquired : released);
+        const struct command_op op = lock_op(request, COMMAND_OP_UNLOCK);
+        submit(request, COMMAND_TXN, &op, 1, released);
     }
 }
 
@@ -308,7 +345,8 @@ void kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 {
     static const char *const conditions[] = {"cas", "acquire", "release"};
     bool acquires = query_has(req, "acquire"), releases = query_has(req, "release");
-    struct write write = {.value = req->entity, .has_cas = query_has(req, "cas")};
+    struct write write = {
+        .value = req->entity, .acquires = acquires, .has_cas = query_has(req, "cas")};
     struct request *request;
 
     if (!query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
@@ -325,7 +363,7 @@ void kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
         return;
     }
     if (acquires || releases) {
-        lock_change(request, acquires);
+        lock_change(request);
     } else {
         request_read(request);
     }

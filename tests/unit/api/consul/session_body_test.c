@@ -6,14 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_node(void *context, const char *name)
-{
-    return strcmp(name, "node2") == 0;
-}
-
 static int read_body(const char *text, struct session_body *ret_body, char error_text[160])
 {
-    return session_body_read(text, strlen(text), "node1", is_node, NULL, ret_body, error_text);
+    return session_body_read(text, strlen(text), "node1", ret_body, error_text);
 }
 
 static void expect(const char *text, uint64_t ttl_ms, uint64_t delay_ms, bool deletes,
@@ -38,6 +33,7 @@ static void bodies_of_real_clients_are_read(void **state)
     expect("{\"name\":\"a\",\"checks\":[],\"lockdelay\":\"0.001s\",\"behavior\":\"delete\","
            "\"ttl\":\"15.0s\"}",
            15000, 1, true, "\"Behavior\":\"delete\"");
+    expect("{\"TTL\":15,\"Checks\":[]}", 15000, 15000, false, "\"TTL\":\"15s\",\"NodeChecks\":[]");
     expect("{\"LockDelay\":5,\"Node\":\"node2\"}", 0, 5000, false, "\"Node\":\"node2\"");
     expect("{\"LockDelay\":5000000000,\"Checks\":[\"serfHealth\"]}", 0, 5000, false, "serfHealth");
     expect("{\"LockDelay\":\"2m\",\"Unknown\":1}", 0, 60000, false, ":60000000000,");
@@ -57,8 +53,8 @@ static void others_are_refused_in_the_words_of_consul(void **state)
         {"{\"TTL\":\"25h\"}", 500, "Invalid Session TTL"},
         {"{\"LockDelay\":\"x\"}", 400, "Request decode failed"},
         {"{\"Behavior\":\"x\"}", 500, "Invalid Behavior setting 'x'"},
-        {"{\"Node\":\"x\"}", 500, "Missing node registration"},
-        {"{\"NodeChecks\":[\"x\"]}", 500, "Missing check 'x' registration"},
+        {"{\"Checks\":\"x\"}", 400, "Request decode failed: Checks"},
+        {"{\"LockDelay\":1e30}", 400, "Request decode failed"},
     };
     struct session_body body;
     char error_text[160];
