@@ -1,7 +1,7 @@
 /* tierkv diff, rollback and import: what differs between two states of the keys, and how one becomes the
  * other. */
 #include "cli/changes.h"
-#include "cli/import.h"
+#include "cli/import/import.h"
 #include "cli/options.h"
 #include "cli/past.h"
 #include "cli/rows.h"

@@ -5,13 +5,13 @@
  * follow. If the source has lost some of them, or the cluster a lease, the next comparison mends it.
  *
  * Either side may fail: with --follow the import waits for it, else up to --timeout. */
-#include "cli/import.h"
+#include "cli/import/import.h"
 
+#include "cli/import/patience.h"
+#include "cli/import/source.h"
+#include "cli/import/target.h"
 #include "cli/options.h"
-#include "cli/patience.h"
 #include "cli/rows.h"
-#include "cli/source.h"
-#include "cli/target.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

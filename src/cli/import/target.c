@@ -1,5 +1,5 @@
 /* See target.h. */
-#include "cli/target.h"
+#include "cli/import/target.h"
 
 #include "cli/rows.h"
 

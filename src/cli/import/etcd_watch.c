@@ -1,6 +1,6 @@
 /* Changes of etcd's keys, from one watch. If it breaks, the next one begins after the last change that was
  * told, at another endpoint. */
-#include "cli/etcd.h"
+#include "cli/import/etcd.h"
 
 #include "client/base64.h"
 #include "client/row.h"

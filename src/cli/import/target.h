@@ -1,11 +1,11 @@
 /* The cluster into which keys are copied. Collects changes, and writes them as transactions. While the cluster
  * does not answer, it waits, and then repeats the same transaction. */
-#ifndef TIERKV_CLI_TARGET_H
-#define TIERKV_CLI_TARGET_H
+#ifndef TIERKV_CLI_IMPORT_TARGET_H
+#define TIERKV_CLI_IMPORT_TARGET_H
 
 #include "cli/changes.h"
-#include "cli/leases.h"
-#include "cli/patience.h"
+#include "cli/import/leases.h"
+#include "cli/import/patience.h"
 
 /* The cluster has lost what was copied before: compare all keys. Beside the exit codes. */
 #define TARGET_ANEW (-1)

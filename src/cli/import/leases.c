@@ -1,5 +1,5 @@
 /* See leases.h. */
-#include "cli/leases.h"
+#include "cli/import/leases.h"
 
 #include "client/call.h"
 

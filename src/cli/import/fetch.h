@@ -2,8 +2,8 @@
  * needs little memory, and the other side waits while the caller does.
  *
  * One request at a time. Blocks, but never longer than it is told to. */
-#ifndef TIERKV_CLI_FETCH_H
-#define TIERKV_CLI_FETCH_H
+#ifndef TIERKV_CLI_IMPORT_FETCH_H
+#define TIERKV_CLI_IMPORT_FETCH_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* All keys of etcd at one revision, page by page. The pages have about a mebibyte, however large the values
  * are. */
-#include "cli/etcd.h"
+#include "cli/import/etcd.h"
 
 #include "client/base64.h"
 #include "client/row.h"

@@ -1,7 +1,7 @@
 /* Requests to etcd's JSON API: where the server has it, who asks, and what its errors mean. */
-#include "cli/etcd.h"
+#include "cli/import/etcd.h"
 
-#include "cli/patience.h"
+#include "cli/import/patience.h"
 #include "cli/rows.h"
 
 #include "client/base64.h"

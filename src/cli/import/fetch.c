@@ -1,6 +1,6 @@
 /* See fetch.h. libcurl receives only within fetch_wait(). It pauses when more has come than the caller
  * takes. */
-#include "cli/fetch.h"
+#include "cli/import/fetch.h"
 
 #include "cli/cli.h"
 

@@ -3,8 +3,8 @@
  * One request answers with all keys of one state. They are read as they arrive. Consul has no list of
  * changes: a blocking query waits until something has changed, and then answers with all keys again. So a
  * change is SOURCE_ANEW here, and the next scan reads the answer that has begun. */
-#include "cli/patience.h"
-#include "cli/source.h"
+#include "cli/import/patience.h"
+#include "cli/import/source.h"
 
 #include "client/base64.h"
 #include "client/endpoint.h"

@@ -1,9 +1,9 @@
 /* Leases of the source's keys. Each gets one in the cluster with the same id and time, so that its owner can
  * renew it there after the move. The import renews it as long as the source has it. */
-#ifndef TIERKV_CLI_LEASES_H
-#define TIERKV_CLI_LEASES_H
+#ifndef TIERKV_CLI_IMPORT_LEASES_H
+#define TIERKV_CLI_IMPORT_LEASES_H
 
-#include "cli/source.h"
+#include "cli/import/source.h"
 
 struct lease {
     uint64_t id;

@@ -1,5 +1,5 @@
 /* What etcd and Consul have in common: how their failures are told. */
-#include "cli/source.h"
+#include "cli/import/source.h"
 
 #include "cli/options.h"
 

@@ -1,6 +1,6 @@
 /* tierkv import --from-etcd and --from-consul. */
-#ifndef TIERKV_CLI_IMPORT_H
-#define TIERKV_CLI_IMPORT_H
+#ifndef TIERKV_CLI_IMPORT_IMPORT_H
+#define TIERKV_CLI_IMPORT_IMPORT_H
 
 #include "cli/cli.h"
 

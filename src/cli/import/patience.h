@@ -1,6 +1,6 @@
 /* Waiting for a server that does not answer, until it does or the user ends the import. */
-#ifndef TIERKV_CLI_PATIENCE_H
-#define TIERKV_CLI_PATIENCE_H
+#ifndef TIERKV_CLI_IMPORT_PATIENCE_H
+#define TIERKV_CLI_IMPORT_PATIENCE_H
 
 #include <stdbool.h>
 #include <stdint.h>

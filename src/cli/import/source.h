@@ -2,12 +2,12 @@
  *
  * First all keys of one state are read: source_scan(), then source_next() up to the end. Then source_follow()
  * tells what has changed since, again and again. */
-#ifndef TIERKV_CLI_SOURCE_H
-#define TIERKV_CLI_SOURCE_H
+#ifndef TIERKV_CLI_IMPORT_SOURCE_H
+#define TIERKV_CLI_IMPORT_SOURCE_H
 
 #include "cli/cli.h"
 
-#include "cli/fetch.h"
+#include "cli/import/fetch.h"
 
 enum source_status {
     SOURCE_OK,

@@ -1,8 +1,8 @@
 /* The parts of etcd as a source: requests (etcd.c), all keys (etcd_scan.c), changes (etcd_watch.c). */
-#ifndef TIERKV_CLI_ETCD_H
-#define TIERKV_CLI_ETCD_H
+#ifndef TIERKV_CLI_IMPORT_ETCD_H
+#define TIERKV_CLI_IMPORT_ETCD_H
 
-#include "cli/source.h"
+#include "cli/import/source.h"
 
 #include <jansson.h>
 

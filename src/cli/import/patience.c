@@ -1,5 +1,5 @@
 /* See patience.h. */
-#include "cli/patience.h"
+#include "cli/import/patience.h"
 
 #include "cli/cli.h"
 
