@@ -1,6 +1,5 @@
 /* A real node that answers DNS queries over real sockets. */
-#include "lib/cluster.h"
-#include "lib/test.h"
+#include "lib/naming.h"
 #include "unit/dns/ask.h"
 
 #include <netinet/in.h>
@@ -27,21 +26,69 @@ static int connect_to(const struct cluster *cluster, int type)
     return fd;
 }
 
+static int udp;
+
+static int start(void **state)
+{
+    const char *const flags[] = {"--dns-listen=127.0.0.1:0", "--datacenter=east", NULL};
+    consul_cluster = cluster_start(1, flags);
+    consul_wait_open();
+    udp = connect_to(consul_cluster, SOCK_DGRAM);
+    return 0;
+}
+
+static int stop(void **state)
+{
+    close(udp);
+    cluster_stop(consul_cluster);
+    return 0;
+}
+
+static void expect(const char *name, uint16_t type, const char *part)
+{
+    const char *text = ask_udp(udp, name, type);
+    if (strstr(text, part) == NULL) {
+        fail_msg("%s: %s lacks %s", name, text, part);
+    }
+}
+
 static void members_are_found_by_name(void **state)
 {
-    const char *const flags[] = {"--dns-listen=127.0.0.1:0", NULL};
-    struct cluster *cluster = cluster_start(1, flags);
-    const int fd = connect_to(cluster, SOCK_DGRAM);
-    assert_string_equal(ask_udp(fd, "consul.service.consul", ns_t_a),
-                        "NOERROR\nconsul.service.consul A 127.0.0.1\n");
-    close(fd);
-    cluster_stop(cluster);
+    expect("consul.service.east.consul", ns_t_a, " A 127.0.0.1\n");
+    expect("consul.service.dc1.consul", ns_t_a, "NXDOMAIN");
+}
+
+static void only_healthy_instances_are_found(void **state)
+{
+    naming_register("{'Name':'Web','Tags':['v1'],'Port':80,'Weights':{'Passing':5,'Warning':2},"
+                    "'Check':{'TTL':'1h'}}");
+    expect("web.service.consul", ns_t_a, "NXDOMAIN");
+    naming_put("/v1/agent/check/pass/service:Web", "");
+    expect("v1.web.service.consul", ns_t_a, " A 127.0.0.1\n");
+    expect("v2.web.service.consul", ns_t_a, "NXDOMAIN");
+    expect("_web._tcp.service.consul", ns_t_srv, " SRV 1 5 80 127.0.0.1.node.east.consul\n");
+    naming_put("/v1/agent/check/warn/service:Web", "");
+    expect("_web._v1.service.consul", ns_t_srv, " SRV 1 2 80 ");
+    naming_put("/v1/agent/maintenance?enable=true", "");
+    expect("web.service.consul", ns_t_a, "NXDOMAIN");
+    expect("127.0.0.1.node.east.consul", ns_t_a, " A 127.0.0.1\n");
+}
+
+static void a_node_whose_name_is_no_host_name_is_given_by_its_address(void **state)
+{
+    naming_put("/v1/catalog/register", "{'Node':'::1','Address':'::1','NodeMeta':{'a':'b'},"
+                                       "'Service':{'Service':'six'}}");
+    expect("six.service.consul", ns_t_aaaa, " AAAA ::1\n");
+    expect("six.service.consul", ns_t_srv, "0001.addr.east.consul AAAA ::1\n");
+    expect("::1.node.consul", ns_t_txt, " TXT a=b\n");
 }
 
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(members_are_found_by_name, cluster_teardown),
+        cmocka_unit_test(members_are_found_by_name),
+        cmocka_unit_test(only_healthy_instances_are_found),
+        cmocka_unit_test(a_node_whose_name_is_no_host_name_is_given_by_its_address),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, start, stop);
 }

@@ -68,6 +68,7 @@ void http_run(const struct http_request *request, struct http_answer *ret_answer
         headers = must(curl_slist_append(headers, request->headers[i]));
     }
     curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_INTERFACE, request->from);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);

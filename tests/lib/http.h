@@ -17,6 +17,7 @@ enum http_version { HTTP_1_1, HTTP_2, HTTP_2_UPGRADE };
 struct http_request {
     const char *method;  /* NULL: GET */
     const char *address; /* host:port */
+    const char *from;    /* Own IP address; NULL: any */
     const char *path;    /* With the query; sent unchanged */
     const void *body;    /* NULL: none */
     size_t body_len;     /* 0: the length of `body` as a text */

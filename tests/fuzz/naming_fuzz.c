@@ -1,0 +1,91 @@
+/* Any bytes are refused as an item, or encode to an equal one. Each of their lines is also the body of a
+ * registration, whose kind its first byte chooses. Whatever is registered, all answers are JSON. */
+#include "api/consul/naming/registration.h"
+#include "api/consul/naming/render.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static uint64_t timer_new(void *context)
+{
+    return ++*(uint64_t *)context;
+}
+
+static void line_translate(struct form *form, const uint8_t *line, size_t n)
+{
+    if (line[0] == 'm') {
+        registration_of_maintenance(form, "n", "",
+                                    h2o_strdup(form->pool, (const char *)line, n).base);
+        return;
+    }
+    json_t *body = form_parse(form, h2o_iovec_init((const char *)line + 1, n - 1));
+    if (line[0] == 'c') {
+        registration_of_check(form, body, "n");
+    } else if (line[0] == '+') {
+        registration_in_catalog(form, body);
+    } else if (line[0] == '-') {
+        registration_out_of_catalog(form, body);
+    } else if (line[0] == 'b') {
+        registration_of_session(form, body, "n", "member", 1);
+    } else {
+        registration_of_service(form, body, "n", line[0] % 2 == 0);
+    }
+}
+
+static void line_apply(struct naming_draft *draft, const uint8_t *line, size_t n)
+{
+    h2o_mem_pool_t pool;
+    h2o_mem_init_pool(&pool);
+    struct form form = {.pool = &pool};
+    line_translate(&form, line, n);
+    for (size_t i = 0; i < form.steps.size && form.status == 0; i++) {
+        const struct command_op *op = &form.steps.entries[i];
+        struct naming_item item;
+        const bool is_valid = naming_item_decode(op->value, op->value_len, &item);
+        assert(is_valid && command_size(COMMAND_NAMING, op, 1) > 0);
+        (void)naming_draft_step(draft, *(const unsigned char *)op->key, &item);
+    }
+    h2o_mem_clear_pool(&pool);
+}
+
+static void answer_check(const struct naming_draft *draft, enum naming_subject subject,
+                         enum render_shape shape)
+{
+    const struct naming_query query = {.subject = subject, .name = "n"};
+    struct text json = render_answer(&draft->catalog, &query, shape, "dc1");
+    json_t *root = json_loadb(json.bytes, json.n, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
+    assert(root != NULL);
+    json_decref(root);
+    free(json.bytes);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct naming_item item;
+    if (naming_item_decode(data, size, &item)) {
+        const struct naming_item *copy = naming_item_copy(&item);
+        assert(naming_item_equal(&item, copy));
+        naming_item_release(copy);
+    }
+    static const struct naming_catalog members;
+    uint64_t timer = NAMING_TIMER_FIRST;
+    struct naming_draft draft = {.members = &members, .timer_new = timer_new, .context = &timer};
+    for (size_t at = 0; at < size;) {
+        const uint8_t *end = memchr(data + at, '\n', size - at);
+        const size_t n = end != NULL ? (size_t)(end - data) + 1 - at : size - at;
+        line_apply(&draft, data + at, n);
+        at += n;
+    }
+    naming_draft_end(&draft);
+    answer_check(&draft, NAMING_OF_NODES, RENDER_NODES);
+    answer_check(&draft, NAMING_OF_SERVICES, RENDER_NAMES);
+    answer_check(&draft, NAMING_OF_SERVICES, RENDER_INSTANCES);
+    answer_check(&draft, NAMING_OF_SERVICES, RENDER_HEALTH);
+    answer_check(&draft, NAMING_OF_NODE_SERVICES, RENDER_NODE);
+    answer_check(&draft, NAMING_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID);
+    naming_draft_free(&draft);
+    return 0;
+}

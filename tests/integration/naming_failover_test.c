@@ -1,0 +1,144 @@
+/* Services, their timers and their sessions outlast what happens to a cluster. The cases are one story. */
+#include "lib/naming.h"
+#include "lib/process.h"
+#include "lib/random.h"
+#include "lib/temp_folder.h"
+#include "lib/wait.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NODES 3
+#define KEPT  "/v1/health/service/kept"
+
+static char *kept; /* The answer that must never change */
+
+/* On a busy machine a leader may fall at any time. */
+static void put_until_done(const char *path, const char *body)
+{
+    const struct http_request request = {
+        .method = "PUT", .address = consul_address(), .path = path, .body = body};
+    WAIT_UNTIL(http_status(request) == 200);
+}
+
+static void doomed_register(void)
+{
+    put_until_done("/v1/agent/service/register",
+                   "{\"Name\":\"doomed\",\"Check\":{\"TTL\":\"500ms\",\"Status\":\"passing\","
+                   "\"DeregisterCriticalServiceAfter\":\"100ms\"}}");
+}
+
+static void only_the_kept_one_stays(void)
+{
+    put_until_done("/v1/agent/check/pass/service:kept", "");
+    WAIT_UNTIL(strcmp(naming_pick("/v1/agent/services", "*.ID"), "kept") == 0);
+    WAIT_UNTIL(strcmp(naming_pick(KEPT "?stale", ""), kept) == 0);
+}
+
+static int start(void **state)
+{
+    static const char *const flags[] = {"--log-cache-bytes=1MiB", "--log-retained-bytes=0",
+                                        "--flush-interval=50ms", NULL};
+    consul_cluster = cluster_start(NODES, flags);
+    put_until_done("/v1/agent/service/register",
+                   "{\"Name\":\"kept\",\"Check\":{\"TTL\":\"1h\",\"Status\":\"passing\"}}");
+    put_until_done("/v1/session/create", "{\"Name\":\"bound\",\"Checks\":[\"service:kept\"]}");
+    const char *answer;
+    WAIT_UNTIL(strstr(answer = naming_pick(KEPT, ""), "passing") != NULL);
+    kept = strdup(answer);
+    return temp_folder_set_up(state);
+}
+
+static int stop(void **state)
+{
+    free(kept);
+    cluster_teardown(state);
+    return temp_folder_tear_down(state);
+}
+
+static void a_new_leader_goes_on_with_the_timers(void **state)
+{
+    const size_t leader = cluster_wait_leader(consul_cluster);
+    consul_node = (leader + 1) % NODES;
+    doomed_register();
+    cluster_node_kill(consul_cluster, leader);
+    only_the_kept_one_stays();
+}
+
+static void a_state_transfer_brings_the_catalog(void **state)
+{
+    static char value[512 << 10];
+    const size_t away = (consul_node + NODES - 1) % NODES;
+    random_text(1, value, sizeof(value));
+    for (int i = 0; i < 32; i++) {
+        value[0] = (char)('A' + i);
+        put_until_done("/v1/kv/filler", value);
+    }
+    cluster_node_start(consul_cluster, away);
+    cluster_wait_logged(consul_cluster, away, "it continues the state that was received", 1);
+    consul_node = away;
+    only_the_kept_one_stays();
+}
+
+static void all_nodes_are_killed(void **state)
+{
+    doomed_register();
+    cluster_kill(consul_cluster);
+    cluster_restart(consul_cluster);
+    only_the_kept_one_stays();
+    cluster_expect_agreement(consul_cluster);
+}
+
+static void a_backup_has_the_catalog(void **state)
+{
+    char flag[TEMP_FOLDER_PATH_BYTES + 32];
+    struct process_result result;
+    snprintf(flag, sizeof(flag), "--restore=%s/backup", temp_folder);
+    doomed_register();
+    process_run((const char *const[]){TIERKV_PATH, "-t", "60s", "-e",
+                                      cluster_endpoints(consul_cluster), "backup",
+                                      strchr(flag, '=') + 1, NULL},
+                NULL, 0, WAIT_MS_MAX, &result);
+    assert_int_equal(result.status, 0);
+    process_result_free(&result);
+    struct cluster *before = consul_cluster;
+    consul_cluster = cluster_new(1, (const char *const[]){flag, NULL});
+    consul_node = 0;
+    cluster_node_run(consul_cluster, 0);
+    only_the_kept_one_stays();
+    WAIT_UNTIL(strcmp(naming_pick("/v1/catalog/service/consul", "Node"), "n0") == 0);
+    assert_non_null(strstr(naming_pick("/v1/session/list", "Name"), "bound"));
+    const size_t listed = strlen(naming_pick("/v1/session/list", "Name"));
+    naming_put("/v1/agent/check/fail/service:kept", "");
+    assert_true(strlen(naming_pick("/v1/session/list", "Name")) < listed);
+
+    static struct consul_poll poll; /* A node that stops answers those who wait */
+    consul_poll_start(&poll, KEPT, naming_index_of(KEPT));
+    cluster_stop(consul_cluster);
+    consul_poll_end(&poll, 200, "critical");
+    consul_cluster = before;
+}
+
+static void without_a_leader_waiting_ends_but_stale_reads_go_on(void **state)
+{
+    static struct consul_poll poll;
+    consul_poll_start(&poll, KEPT "?stale", naming_index_of(KEPT "?stale"));
+    cluster_node_kill(consul_cluster, 1);
+    cluster_node_kill(consul_cluster, 2);
+    consul_poll_end(&poll, 500, "No cluster leader");
+    EXPECT_PICK(KEPT "?stale", "", kept);
+    cluster_stop(consul_cluster);
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_new_leader_goes_on_with_the_timers),
+        cmocka_unit_test(a_state_transfer_brings_the_catalog),
+        cmocka_unit_test(all_nodes_are_killed),
+        cmocka_unit_test(a_backup_has_the_catalog),
+        cmocka_unit_test(without_a_leader_waiting_ends_but_stale_reads_go_on),
+    };
+    return cmocka_run_group_tests(tests, start, stop);
+}

@@ -1,0 +1,286 @@
+/* Consul's agent, catalog and health as clients use them: on the leader, and on a node that never leads. */
+#include "lib/naming.h"
+#include "lib/wait.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SERVICE "/v1/agent/service/"
+#define CHECK   "/v1/agent/check/"
+#define HEALTH  "/v1/health/service/web"
+#define CATALOG "/v1/catalog/service/web"
+#define PASSING "'Check':{'TTL':'2m','Status':'passing'}"
+
+static int catalog_clear(void **state)
+{
+    naming_client = NULL;
+    naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.1'}");
+    naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.2'}");
+    naming_put("/v1/catalog/deregister", "{'Node':'far'}");
+    return 0;
+}
+
+/* ---- Registrations ---- */
+
+static void members_of_a_body_may_have_any_case(void **state)
+{
+    naming_register(
+        "{'name':'web','id':'w/1','TAGS':['a\\'ç'],'port':80,'meta':{'K':'v'},'Connect':null,"
+        "'enable_tag_override':true,'check':{'ttl':'15.0s','http':''}}");
+    EXPECT_PICK(CATALOG, "ServiceTags", "a\"ç");
+    EXPECT_PICK(CATALOG, "ServiceWeights", "{\"Passing\":1,\"Warning\":1}");
+    EXPECT_PICK(HEALTH, "Service.EnableTagOverride", "true");
+    EXPECT_PICK(SERVICE "w%2F1", "Meta.K", "v");
+    EXPECT_PICK("/v1/catalog/node/127.0.0.1", "Services.w/1.Port", "80");
+    EXPECT_PICK("/v1/health/state/critical", "CheckID", "service:w/1");
+}
+
+static void the_address_of_the_client_is_its_agent(void **state)
+{
+    naming_register("{'Name':'web','Port':1,'Check':{'TTL':'2m'}}");
+    naming_client = "127.0.0.2";
+    naming_register("{'Name':'web','Port':2,'Check':{'TTL':'2m'}}");
+    naming_put(CHECK "pass/service:web", "");
+    EXPECT_PICK("/v1/agent/services", "*.Port", "2");
+    EXPECT_PICK(HEALTH, "Node.Address", "127.0.0.1 127.0.0.2");
+    EXPECT_PICK(HEALTH, "Checks.Status", "critical passing");
+    const char *uuids = naming_pick(HEALTH, "Node.ID");
+    assert_memory_not_equal(uuids, uuids + 37, 36);
+    naming_put(SERVICE "deregister/web", "");
+    EXPECT_PICK(CATALOG, "Node", "127.0.0.1");
+    EXPECT_PICK("/v1/catalog/node/127.0.0.2", "", "null");
+}
+
+static void catalog_and_health_list_instances_in_the_same_order(void **state)
+{
+    naming_put("/v1/catalog/register",
+               "{'Node':'far','Address':'127.0.0.3','NodeMeta':{'rack':'r:1'},"
+               "'Service':{'Service':'web','ID':'a','Tags':['x','y "
+               "z']},'Check':{'Name':'c','Status':'warning'}}");
+    naming_register("{'Name':'web','ID':'c','Tags':['x']}");
+    naming_register("{'Name':'web','ID':'b'}");
+    EXPECT_PICK(CATALOG, "ServiceID", "b c a");
+    EXPECT_PICK(HEALTH, "Service.ID", "b c a");
+    EXPECT_PICK(HEALTH "?passing", "Service.ID", "b c");
+    EXPECT_PICK(HEALTH "?passing=false&tag=X", "Service.ID", "c a");
+    EXPECT_PICK(CATALOG "?tag=x&tag=y+z", "ServiceID", "a");
+    EXPECT_PICK(CATALOG "?node-meta=rack%3Ar:1", "ServiceID", "a");
+    EXPECT_PICK("/v1/catalog/services", "", "{\"consul\":[],\"web\":[\"x\",\"y z\"]}");
+}
+
+static void empty_lists_are_not_null_and_have_an_index(void **state)
+{
+    assert_true(consul_expect("GET", HEALTH "?index=-1", NULL, 200, "[]") > 0);
+    consul_expect("GET", "/v1/agent/checks", NULL, 200, "{}");
+    consul_expect("GET", "/v1/catalog/datacenters", NULL, 200, "[\"dc1\"]");
+    EXPECT_PICK("/v1/agent/members", "Addr", "127.0.0.1 127.0.0.1");
+}
+
+static void registering_again_keeps_status_index_and_maintenance(void **state)
+{
+    static const char body[] = "{'Name':'web','Checks':[{'TTL':'2m'},{'TTL':'2m'}]}";
+    naming_register(body);
+    naming_put(CHECK "update/service:web:2", "{'Status':'warning','Output':'slow'}");
+    const uint64_t index = naming_index_of(HEALTH);
+    naming_register(body);
+    assert_int_equal(naming_index_of(HEALTH), index);
+    EXPECT_PICK("/v1/health/checks/web", "Status", "critical warning");
+    naming_put(SERVICE "maintenance/web?enable=true&reason=a%FF", "");
+    naming_put(SERVICE "register?replace-existing-checks", "{'Name':'web'," PASSING "}");
+    EXPECT_PICK(HEALTH, "Checks.CheckID", "_service_maintenance:web service:web");
+    EXPECT_PICK("/v1/health/state/critical", "Notes", "a?");
+    naming_put(SERVICE "maintenance/web?enable=false", "");
+    EXPECT_PICK(HEALTH "?passing=1", "Service.ID", "web");
+}
+
+static void refusals_name_their_cause_and_change_nothing(void **state)
+{
+    static char large[70000];
+    const uint64_t index = naming_index_of(HEALTH);
+    naming_put_gets(SERVICE "register", "", 400, "Missing service name");
+    naming_put_gets(SERVICE "register", "{", 400, "Request decode failed");
+    naming_put_gets(SERVICE "register", "{'Name':'web','Port':'1'}", 400, "an integer in Port");
+    naming_put_gets(SERVICE "register", "{'Name':'web','Check':{'HTTP':'x'}}", 400,
+                    "Use a TTL check");
+    naming_put_gets(SERVICE "register?dc=x", "{'Name':'web'}", 500, "No path to datacenter");
+    snprintf(large, sizeof(large), "{'Name':'web','Tags':['%66000s']}", "");
+    naming_put_gets(SERVICE "register", large, 413, "too large");
+    naming_put_gets(SERVICE "deregister/web", "", 404, "Unknown service ID \"web\"");
+    naming_put_gets(CHECK "pass/c", "", 404, "Unknown check ID \"c\"");
+    naming_put_gets(CHECK "register", "{'Name':'c','TTL':'1s','ServiceID':'web'}", 500,
+                    "ServiceID \"web\" does not exist");
+    naming_put_gets(HEALTH, "", 405, "method PUT not allowed");
+    EXPECT_PICK(HEALTH "?filter=x", "", "400 filter is not supported");
+    assert_int_equal(naming_index_of(HEALTH), index);
+}
+
+static void services_are_neither_keys_nor_leases(void **state)
+{
+    consul_expect("DELETE", "/v1/kv/?recurse", NULL, 200, "true");
+    naming_register("{'Name':'web'," PASSING "}");
+    consul_expect("GET", "/v1/kv/?recurse", NULL, 404, "");
+    consul_expect("GET", "/v1/session/list", NULL, 200, "[]");
+    struct http_answer answer = consul_ask("POST", "/v3/lease/leases", "{}");
+    assert_true(answer.status == 200 && strstr(answer.body, "\"ID\"") == NULL);
+    http_free(&answer);
+    consul_expect("DELETE", "/v1/kv/?recurse", NULL, 200, "true");
+    EXPECT_PICK(HEALTH, "Checks.Status", "passing");
+}
+
+/* ---- Heartbeats ---- */
+
+static void heartbeats_come_by_get_too_but_not_from_web_pages(void **state)
+{
+    naming_register("{'Name':'web'," PASSING "}");
+    consul_expect("GET", CHECK "warn/service:web?note=a+b", NULL, 200, "");
+    const struct http_request by_browser = {.address = consul_address(),
+                                            .path = CHECK "fail/service:web",
+                                            .headers = {"User-Agent: Mozilla/5.0"}};
+    assert_int_equal(http_status(by_browser), 405);
+    EXPECT_PICK("/v1/agent/checks", "service:web.Output", "a b");
+}
+
+static void heartbeats_that_change_no_status_are_not_logged(void **state)
+{
+    naming_register("{'Name':'web'," PASSING ",'Checks':[{'TTL':'2m'}]}");
+    const uint64_t index = cluster_status_number(consul_cluster, 0, "applied_index");
+    for (int i = 0; i < 5; i++) {
+        naming_put(CHECK "pass/service:web:1?note=x", "");
+        naming_put(CHECK "fail/service:web:2", "");
+        naming_put_gets(CHECK "pass/none", "", 404, "");
+    }
+    assert_int_equal(cluster_status_number(consul_cluster, 0, "applied_index"), index);
+}
+
+static void only_the_silent_service_goes(void **state)
+{
+    uint64_t sent_ms = clock_now_ms();
+    bool was_late = false; /* A busy machine may hold this client up for a whole TTL */
+    naming_register("{'Name':'db','Check':{'TTL':'500ms','Status':'passing'}}");
+    naming_register("{'Name':'web','Check':{'TTL':'500ms','Status':'passing','"
+                    "DeregisterCriticalServiceAfter':'100ms'}}");
+    for (int i = 0; *naming_pick(CATALOG, "ServiceID") != '\0'; i++) {
+        const uint64_t now_ms = clock_now_ms();
+        assert_in_range(i, 0, WAIT_MS_MAX / 50);
+        naming_put(CHECK "pass/service:db?note=revived", "");
+        was_late = was_late || clock_now_ms() - sent_ms >= 400;
+        sent_ms = now_ms;
+        test_sleep_ms(50);
+    }
+    assert_true(was_late || strcmp(naming_pick("/v1/health/checks/db", "Output"), "revived") != 0);
+    WAIT_UNTIL(strcmp(naming_pick("/v1/health/state/critical", "Output"), "TTL expired") == 0);
+}
+
+/* ---- Blocking queries ---- */
+
+static void a_query_wakes_only_for_what_it_asked(void **state)
+{
+    static struct consul_poll health, instances, names;
+    naming_register("{'Name':'web','Tags':['x']," PASSING "}");
+    const uint64_t index = naming_index_of(HEALTH);
+    consul_poll_start(&health, HEALTH "?tag=x", index);
+    consul_poll_start(&instances, CATALOG "?tag=x&stale", index);
+    consul_poll_start(&names, "/v1/catalog/services", index);
+    naming_put(CHECK "pass/service:web", "");
+    naming_put("/v1/kv/web", "");
+    consul_expect("DELETE", "/v1/kv/web", NULL, 200, "true");
+    naming_register("{'Name':'db'}");
+    consul_poll_end(&names, 200, "\"db\"");
+    naming_register("{'Name':'web','ID':'untagged'}");
+    naming_put("/v1/agent/maintenance?enable=true", "");
+    assert_true(consul_poll_end(&health, 200, "_node_maintenance") > index);
+    naming_put(SERVICE "deregister/web", "");
+    consul_poll_end(&instances, 200, "[]");
+}
+
+static uint64_t index_after(uint64_t index, const char *wait)
+{
+    char path[128];
+    snprintf(path, sizeof(path), HEALTH "?stale&index=%" PRIu64 "&wait=%s", index, wait);
+    return consul_expect("GET", path, NULL, 200, "[]");
+}
+
+static void the_index_stays_unless_something_has_happened(void **state)
+{
+    const uint64_t index = naming_index_of(HEALTH);
+    naming_register("{'Name':'db'}");
+    assert_int_equal(index_after(index, "10ms"), index);
+    assert_int_equal(index_after(index + 1000, "5m"), index + 1); /* Of another cluster */
+    naming_register("{'Name':'web'}");
+    naming_put(SERVICE "deregister/web", "");
+    assert_int_equal(index_after(index, "5m"), index + 3);
+}
+
+static void one_service_is_awaited_by_its_hash(void **state)
+{
+    static struct consul_poll poll;
+    char path[80];
+    naming_register("{'Name':'web'}");
+    snprintf(path, sizeof(path), SERVICE "web?hash=%s", naming_pick(SERVICE "web", "ContentHash"));
+    consul_poll_start(&poll, path, 0);
+    naming_register("{'Name':'db'}");
+    naming_put(SERVICE "deregister/web", "");
+    consul_poll_end(&poll, 404, "unknown service ID: web");
+}
+
+/* ---- Sessions ---- */
+
+static void a_session_needs_its_node_and_healthy_checks(void **state)
+{
+    static const char create[] = "/v1/session/create";
+    naming_put_gets(create, "{'Node':'far'}", 500, "Missing node registration");
+    naming_put("/v1/catalog/register", "{'Node':'far','Address':'127.0.0.3','Check':{'Name':'c'}}");
+    naming_put_gets(create, "{'Node':'far'}", 500, "Missing check 'serfHealth' registration");
+    naming_put_gets(create, "{'Node':'far','Checks':['c']}", 500, "Check 'c' is in critical state");
+    naming_put_gets(create, "{'NodeChecks':['serfHealth','c']}", 500, "Missing check 'c'");
+    naming_put(create, "{'Node':'far','Checks':[]}");
+    EXPECT_PICK("/v1/session/list", "Node", "far");
+    naming_put("/v1/catalog/deregister", "{'Node':'far'}");
+    EXPECT_PICK("/v1/session/list", "Node", "");
+}
+
+static void a_lock_ends_when_its_check_fails_or_goes(void **state)
+{
+    static const char *const ends[] = {CHECK "deregister/service:web", SERVICE "deregister/web",
+                                       CHECK "fail/service:web"};
+    for (size_t i = 0; i < 3; i++) {
+        static struct consul_poll poll;
+        naming_register("{'Name':'web'," PASSING "}");
+        char *session =
+            consul_session_new("{\"LockDelay\":0,\"ServiceChecks\":[{\"ID\":\"service:web\"}]}");
+        consul_expect_lock("lock", "acquire", session, "", "true");
+        naming_put(CHECK "warn/service:web", "");
+        assert_true(consul_is_held_by("lock", session));
+        consul_poll_start(&poll, "/v1/kv/lock", naming_index_of("/v1/kv/lock"));
+        naming_put(ends[i], "");
+        consul_poll_end(&poll, 200, "");
+        assert_true(consul_is_held_by("lock", NULL));
+        free(session);
+    }
+}
+
+#define CLEARED(test) cmocka_unit_test_teardown(test, catalog_clear)
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        CLEARED(members_of_a_body_may_have_any_case),
+        CLEARED(the_address_of_the_client_is_its_agent),
+        CLEARED(catalog_and_health_list_instances_in_the_same_order),
+        CLEARED(empty_lists_are_not_null_and_have_an_index),
+        CLEARED(registering_again_keeps_status_index_and_maintenance),
+        CLEARED(refusals_name_their_cause_and_change_nothing),
+        CLEARED(services_are_neither_keys_nor_leases),
+        CLEARED(heartbeats_come_by_get_too_but_not_from_web_pages),
+        CLEARED(heartbeats_that_change_no_status_are_not_logged),
+        CLEARED(only_the_silent_service_goes),
+        CLEARED(a_query_wakes_only_for_what_it_asked),
+        CLEARED(the_index_stays_unless_something_has_happened),
+        CLEARED(one_service_is_awaited_by_its_hash),
+        CLEARED(a_session_needs_its_node_and_healthy_checks),
+        CLEARED(a_lock_ends_when_its_check_fails_or_goes),
+    };
+    return CONSUL_RUN(tests);
+}
