@@ -2,6 +2,8 @@
 #include "api/etcd/call.h"
 #include "watch/ranges.h"
 
+#include "naming/item.h"
+
 #include <endian.h>
 #include <string.h>
 #include <sys/random.h>
@@ -257,7 +259,9 @@ static bool lease_take(struct call *call, const struct tiers_row *row)
     }
     lease->leases = items;
     memcpy(&id, (const char *)row->key + 1, sizeof(id));
-    lease->leases[lease->n_leases++] = be64toh(id);
+    if (!naming_is_timer(be64toh(id))) {
+        lease->leases[lease->n_leases++] = be64toh(id);
+    }
     return true;
 }
 
