@@ -4,6 +4,7 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/naming/form.h"
+#include "api/consul/naming/memo.h"
 #include "api/consul/poll.h"
 #include "http/parameters.h"
 #include "http/topics.h"
@@ -18,28 +19,26 @@
 struct reading {
     struct poll poll; /* First */
     struct form form;
-    struct naming_registry *registry;
-    struct naming_query query;
-    enum render_shape shape;
+    struct memo_question asked;
     uint64_t fingerprint; /* Of what the client has */
 };
 
 /* ---- Answers ---- */
 
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
-                        const struct naming_catalog *catalog, uint64_t index)
+                        const struct naming_catalog *catalog, uint64_t revision, uint64_t index)
 {
     struct form *form = &reading->form;
     struct text json =
-        render_answer(catalog, &reading->query, reading->shape, loop->server->options.datacenter);
+        memo_answer(&reading->asked, catalog, revision, loop->server->options.datacenter);
     answer_add_index(req, loop, index);
     if (json.n > RENDER_BYTES_MAX) {
         form_fail(form, 500, "The answer is too large: ask for one service or one node");
     } else if (json.n == 0 && !json.failed) {
-        form_fail(form, 404, "unknown service ID: %s", reading->query.id);
-    } else if (reading->shape == RENDER_SERVICE) {
+        form_fail(form, 404, "unknown service ID: %s", reading->asked.query.id);
+    } else if (reading->asked.shape == RENDER_SERVICE) {
         const char *hash =
-            form_print(form, "%" PRIx64, naming_fingerprint(catalog, &reading->query));
+            form_print(form, "%" PRIx64, memo_fingerprint(&reading->asked, catalog, revision));
         h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("x-consul-contenthash"), 0,
                               "X-Consul-ContentHash", hash, strlen(hash));
     }
@@ -60,8 +59,9 @@ static bool is_news(void *context)
 {
     const struct reading *reading = context;
     struct naming_catalog catalog;
-    naming_registry_read(reading->registry, &catalog);
-    const bool differs = naming_fingerprint(&catalog, &reading->query) != reading->fingerprint;
+    const uint64_t revision = naming_registry_read(reading->asked.registry, &catalog);
+    const bool differs =
+        memo_fingerprint(&reading->asked, &catalog, revision) != reading->fingerprint;
     naming_catalog_free(&catalog);
     return differs;
 }
@@ -75,16 +75,16 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
         return;
     }
     struct naming_catalog catalog;
-    const uint64_t revision = naming_registry_read(reading->registry, &catalog);
+    const uint64_t revision = naming_registry_read(reading->asked.registry, &catalog);
     const uint64_t index = reading->poll.options.index;
-    answer_send(reading, req, loop, &catalog,
+    answer_send(reading, req, loop, &catalog, revision,
                 end == TOPIC_UNCHANGED && index != 0 ? index : revision);
     naming_catalog_free(&catalog);
 }
 
 static uint32_t topic_of(const struct reading *reading)
 {
-    return naming_topic(reading->query.subject, reading->query.name);
+    return naming_topic(reading->asked.query.subject, reading->asked.query.name);
 }
 
 /* Whether the client has what the catalog of this revision answers, and wants to wait. */
@@ -92,12 +92,13 @@ static bool is_known(const struct reading *reading, h2o_req_t *req,
                      const struct naming_catalog *catalog, uint64_t revision)
 {
     const h2o_iovec_t hash = query_value(req, "hash");
-    if (reading->shape == RENDER_SERVICE && hash.len > 0) {
-        return strtoull(hash.base, NULL, 16) == naming_fingerprint(catalog, &reading->query);
+    if (reading->asked.shape == RENDER_SERVICE && hash.len > 0) {
+        return strtoull(hash.base, NULL, 16) ==
+               memo_fingerprint(&reading->asked, catalog, revision);
     }
     const uint64_t index = reading->poll.options.index;
     return index != 0 && index <= revision &&
-           naming_registry_stamp(reading->registry, topic_of(reading)) <= index;
+           naming_registry_stamp(reading->asked.registry, topic_of(reading)) <= index;
 }
 
 static void catalog_read(struct request *request);
@@ -117,13 +118,13 @@ static void catalog_read(struct request *request)
     struct loop *loop = request->loop;
     struct query_read *options = &reading->poll.options;
     struct naming_catalog catalog;
-    const uint64_t revision = naming_registry_read(reading->registry, &catalog);
+    const uint64_t revision = naming_registry_read(reading->asked.registry, &catalog);
     if (options->index > revision && options->level == URI_LEVEL_STALE) {
         /* This node lags, or the index is from another cluster: the leader can tell. */
         options->level = URI_LEVEL_CONSISTENT;
         request_submit_consistent(request, caught_up);
     } else if (is_known(reading, request->req, &catalog, revision)) {
-        reading->fingerprint = naming_fingerprint(&catalog, &reading->query);
+        reading->fingerprint = memo_fingerprint(&reading->asked, &catalog, revision);
         const struct topic_wait wait = {.topic = topic_of(reading),
                                         .after = revision,
                                         .until_ms = reading->poll.until_ms,
@@ -132,7 +133,7 @@ static void catalog_read(struct request *request)
                                         .context = reading};
         topic_wait(request_take(request), loop, &wait);
     } else {
-        answer_send(reading, request_take(request), loop, &catalog, revision);
+        answer_send(reading, request_take(request), loop, &catalog, revision, revision);
     }
     naming_catalog_free(&catalog);
 }
@@ -199,10 +200,8 @@ void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
     struct reading *reading = h2o_mem_alloc_pool(&req->pool, sizeof(*reading));
     *reading = (struct reading){.poll = {.read = catalog_read, .reads_first = true},
                                 .form.pool = &req->pool,
-                                .registry = loop->server->options.naming,
-                                .query = query,
-                                .shape = shape};
-    conditions_read(&reading->form, req, &reading->query);
+                                .asked = {loop->server->options.naming, query, shape}};
+    conditions_read(&reading->form, req, &reading->asked.query);
     if (reading->form.status != 0) {
         answer_text(req, loop, reading->form.status, reading->form.error);
     } else {

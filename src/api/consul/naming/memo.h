@@ -1,0 +1,24 @@
+/* The latest answers of this thread. After a change, all clients of a service ask the same question:
+ * only the first of them walks through the catalog.
+ *
+ * A thread keeps 16 answers of up to 1 MiB, until it ends. It must serve one registry only. */
+#ifndef TIERKV_API_CONSUL_NAMING_MEMO_H
+#define TIERKV_API_CONSUL_NAMING_MEMO_H
+
+#include "api/consul/naming/render.h"
+#include "naming/registry.h"
+
+struct memo_question {
+    struct naming_registry *registry;
+    struct naming_query query;
+    enum render_shape shape;
+};
+
+/* As naming_fingerprint() and render_answer(). `catalog` and `revision` are the last that this thread has
+ * read from the registry. */
+uint64_t memo_fingerprint(const struct memo_question *question,
+                          const struct naming_catalog *catalog, uint64_t revision);
+struct text memo_answer(const struct memo_question *question, const struct naming_catalog *catalog,
+                        uint64_t revision, const char *datacenter);
+
+#endif
