@@ -2,6 +2,7 @@
 #include "dns/message.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 /* Of a header */
@@ -67,7 +68,7 @@ bool dns_query_read(const uint8_t *bytes, size_t n, struct dns_query *ret_query,
     ret_query->has_question = true;
     ret_query->type = (uint16_t)ns_rr_type(question);
     ret_query->class = (uint16_t)ns_rr_class(question);
-    strcpy(ret_query->name, ns_rr_name(question));
+    snprintf(ret_query->name, sizeof(ret_query->name), "%s", ns_rr_name(question));
     *ret_rcode = edns_read(&message, ret_query);
     return true;
 }

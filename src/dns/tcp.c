@@ -63,6 +63,13 @@ static void connection_close(struct dns_connection *connection)
     free(connection);
 }
 
+static void oldest_close(struct dns_tcp *tcp)
+{
+    struct dns_connection *oldest = tcp->oldest;
+    tcp->oldest = oldest->newer;
+    connection_close(oldest);
+}
+
 /* Sends what the client takes. Returns false if the connection is broken. */
 static bool reply_send(struct dns_connection *connection)
 {
@@ -169,13 +176,13 @@ static void connection_open(struct dns_tcp *tcp, int fd)
         close(fd);
         return;
     }
+    if (tcp->n_connections == CONNECTIONS_MAX) {
+        oldest_close(tcp);
+    }
     connection->watch = (struct dns_watch){fd, on_connection};
     connection->tcp = tcp;
     connection_link(connection);
     tcp->n_connections++;
-    if (tcp->n_connections > CONNECTIONS_MAX) {
-        connection_close(tcp->oldest);
-    }
     if (dns_watch_set(tcp->epoll, EPOLL_CTL_ADD, &connection->watch, EPOLLIN) != 0) {
         connection_close(connection);
     }
@@ -220,7 +227,7 @@ int dns_tcp_expire(struct dns_tcp *tcp)
 {
     const uint64_t now_ms = clock_now_ms();
     while (tcp->oldest != NULL && tcp->oldest->end_ms <= now_ms) {
-        connection_close(tcp->oldest);
+        oldest_close(tcp);
     }
     uint64_t next_ms = tcp->oldest != NULL ? tcp->oldest->end_ms : UINT64_MAX;
     if (tcp->paused_until_ms != 0 && tcp->paused_until_ms <= now_ms) {
@@ -236,6 +243,6 @@ int dns_tcp_expire(struct dns_tcp *tcp)
 void dns_tcp_close(struct dns_tcp *tcp)
 {
     while (tcp->oldest != NULL) {
-        connection_close(tcp->oldest);
+        oldest_close(tcp);
     }
 }

@@ -64,7 +64,7 @@ static void on_readable(struct dns_watch *watch, uint32_t events)
 static int addresses_want(int fd)
 {
     const int on = 1;
-    struct sockaddr_storage name;
+    struct sockaddr_storage name = {0};
     socklen_t length = sizeof(name);
     if (getsockname(fd, (struct sockaddr *)&name, &length) != 0) {
         return -1;

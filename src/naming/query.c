@@ -165,9 +165,9 @@ uint64_t naming_fingerprint(const struct naming_catalog *catalog, const struct n
 uint32_t naming_topic(enum naming_subject subject, const char *name)
 {
     char lower[NAMING_ID_BYTES_MAX] = "";
-    size_t n = 0;
-    for (; n < sizeof(lower) && name[n] != '\0'; n++) {
-        lower[n] = (char)tolower((unsigned char)name[n]);
+    const size_t n = strnlen(name, sizeof(lower));
+    for (size_t i = 0; i < n; i++) {
+        lower[i] = (char)tolower((unsigned char)name[i]);
     }
     return (uint32_t)(XXH3_64bits_withSeed(lower, n, subject) % NAMING_TOPICS);
 }
