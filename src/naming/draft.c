@@ -184,6 +184,16 @@ static enum naming_refusal check_register(struct naming_draft *draft,
 
 /* ---- Sessions ---- */
 
+static bool session_has_ended(const struct naming_draft *draft, uint64_t session)
+{
+    for (size_t i = 0; i < draft->n_changes; i++) {
+        if (draft->changes[i].after == NULL && draft->changes[i].before->lease == session) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum naming_refusal bond_register(struct naming_draft *draft, const struct naming_item *bond)
 {
     const struct naming_item *node = draft_find(draft, NAMING_NODES, bond->node, NULL);
@@ -223,7 +233,8 @@ static enum naming_refusal item_register(struct naming_draft *draft,
     const uint64_t bytes_before = draft->catalog.bytes;
     enum naming_refusal refusal = NAMING_ACCEPTED;
     if (item->kind == NAMING_BOND) {
-        refusal = bond_register(draft, item);
+        refusal =
+            session_has_ended(draft, item->lease) ? NAMING_INVALID : bond_register(draft, item);
     } else if (item->kind != NAMING_NODE &&
                draft_find(draft, NAMING_NODES, item->node, NULL) == NULL) {
         refusal = NAMING_NO_NODE;

@@ -143,11 +143,14 @@ static void topic_touch(void *context, uint32_t topic)
     naming_registry_touch(context, topic);
 }
 
+/* The item may hide a member's item with another name. */
 static void item_touch(struct names *names, const struct naming_item *item)
 {
-    if (item != NULL) {
-        naming_topics_of(&names->stored, item, topic_touch, names->registry);
-        naming_topics_of(&names->members, item, topic_touch, names->registry);
+    const struct naming_item *both[] = {item, item != NULL ? naming_find_same(&names->members, item)
+                                                           : NULL};
+    for (size_t i = 0; i < 2 && both[i] != NULL; i++) {
+        naming_topics_of(&names->stored, both[i], topic_touch, names->registry);
+        naming_topics_of(&names->members, both[i], topic_touch, names->registry);
     }
 }
 

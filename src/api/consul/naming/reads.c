@@ -71,6 +71,7 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
 {
     struct reading *reading = context;
     if (end == TOPIC_NO_LEADER) {
+        answer_add_index(req, loop, reading->poll.options.index);
         answer_text(req, loop, 500, "No cluster leader");
         return;
     }
