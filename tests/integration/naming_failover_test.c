@@ -39,7 +39,7 @@ static void only_the_kept_one_stays(void)
 static int start(void **state)
 {
     static const char *const flags[] = {"--log-cache-bytes=1MiB", "--log-retained-bytes=0",
-                                        "--flush-interval=50ms", NULL};
+                                        "--flush-interval=50ms", "--election-timeout=500ms", NULL};
     consul_cluster = cluster_start(NODES, flags);
     put_until_done("/v1/agent/service/register",
                    "{\"Name\":\"kept\",\"Check\":{\"TTL\":\"1h\",\"Status\":\"passing\"}}");

@@ -185,6 +185,7 @@ static void a_query_wakes_only_for_what_it_asked(void **state)
     consul_poll_start(&names, "/v1/catalog/services", index);
     naming_put(CHECK "pass/service:web", "");
     naming_put("/v1/kv/web", "");
+    EXPECT_PICK("/v1/kv?keys", "", "web");
     consul_expect("DELETE", "/v1/kv/web", NULL, 200, "true");
     naming_register("{'Name':'db'}");
     consul_poll_end(&names, 200, "\"db\"");

@@ -49,6 +49,12 @@ static const struct {
 
 void consul_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
+    /* Consul redirects this path to the empty prefix, and clients then ask by GET. */
+    if (h2o_memis(path, length, H2O_STRLIT("/v1/kv")) &&
+        h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"))) {
+        kv_endpoint(req, loop, path + length, 0);
+        return;
+    }
     if (begins_with(path, length, "/v1/kv/")) {
         kv_endpoint(req, loop, path + strlen("/v1/kv/"), length - strlen("/v1/kv/"));
         return;

@@ -1,8 +1,8 @@
 /* See form.h. */
 #include "api/consul/naming/form.h"
 
+#include "api/consul/duration.h"
 #include "base/utf8.h"
-#include "http/parameters.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -206,7 +206,7 @@ uint64_t form_duration_ms(struct form *form, json_t *object, const char *name)
         ms = number <= 0 ? 0 : number < 1 ? 1 : number < 1e18 ? (uint64_t)number : UINT64_MAX;
     } else {
         const char *text = form_text(form, object, name, "0");
-        if (strcmp(text, "0") != 0 && !parameter_duration_read(text, &ms)) {
+        if (!consul_duration_read(text, &ms)) {
             form_fail(form, 400, "Request decode failed: time: invalid duration \"%s\"", text);
         }
     }
