@@ -203,11 +203,14 @@ int cli_run_import(struct cli *cli, char **arguments, int n)
     if (n_sources != 1) {
         return cli_usage_error("import needs one of FILE, --from-etcd and --from-consul", "");
     }
+    if (cli->from_etcd == NULL && (cli->user != NULL || cli->password_file != NULL)) {
+        return cli_usage_error("--user and --password-file are for --from-etcd", "");
+    }
     if (n == 0) {
         return import_copy(cli);
     }
-    if (cli->follow || cli->delete || cli->skip) {
-        return cli_usage_error("--follow, --delete and --skip are not for a file", "");
+    if (cli->follow || cli->delete || cli->skip || cli->only != NULL) {
+        return cli_usage_error("--follow, --delete, --skip and --prefix are not for a file", "");
     }
     return file_import(cli, arguments[0]);
 }

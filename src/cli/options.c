@@ -75,7 +75,7 @@ static const struct cli_option options[] = {
     {"prefix", 0, "PREFIX", KIND_TEXT, AT(only), "import", "Only keys that begin with PREFIX."},
     {"delete", 0, NULL, KIND_FLAG, AT(delete), "import", "Delete keys that the source lacks."},
     {"skip", 0, NULL, KIND_FLAG, AT(skip), "import",
-     "Leave out keys and values that are too large for this cluster. Without it they end the "
+     "Leave out keys and values that this cluster cannot take. Without it they end the "
      "import."},
     {"user", 0, "NAME", KIND_TEXT, AT(user), "import",
      "User of etcd. The password comes from the environment variable ETCDCTL_PASSWORD."},

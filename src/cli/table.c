@@ -81,14 +81,15 @@ static const char import_details[] =
     "  tierkv import --from-consul http://127.0.0.1:8500 --prefix app/\n"
     "\n"
     "--follow makes the keys equal to the source's: changes that others make in the cluster are\n"
-    "lost. So end it before clients write there. The exit code is then 1 if it had not caught up.\n"
+    "lost. So end it before clients write there. It then copies what is still missing: exit code\n"
+    "0 says that the cluster has all that the source had when you ended the import.\n"
     "\n"
     "A key with a lease of etcd gets one with the same id and time. The import renews it while it\n"
     "follows. Then the key ends unless its owner renews the lease in this cluster.\n"
     "\n"
     "Certificates and tokens come from the variables of the stores' own tools: ETCDCTL_CACERT,\n"
-    "ETCDCTL_CERT, ETCDCTL_KEY, CONSUL_CACERT, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY and\n"
-    "CONSUL_HTTP_TOKEN.\n";
+    "ETCDCTL_CERT, ETCDCTL_KEY, CONSUL_CACERT, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY,\n"
+    "CONSUL_HTTP_TOKEN and CONSUL_HTTP_TOKEN_FILE.\n";
 
 static const char diff_details[] =
     "Compares the keys with a file of tierkv export. Lines with - stand in the file, lines with +\n"

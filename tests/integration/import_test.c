@@ -1,5 +1,6 @@
 /* tierkv import from other stores: from a real etcd under writes, while everything breaks that may, and from
  * Consul's API, which another cluster of TierKV speaks. */
+#include "cli/cli.h"
 #include "lib/cluster.h"
 #include "lib/etcd.h"
 #include "lib/http.h"
@@ -10,7 +11,6 @@
 #include "lib/wait.h"
 #include "lib/whole_file.h"
 
-#include <arpa/inet.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <pthread.h>
@@ -19,7 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 static struct cluster *cluster;
@@ -179,6 +178,18 @@ static void compact(const char *address)
     assert_int_equal(post(address, "/v3/kv/compaction", body), 200);
 }
 
+/* The import learns of its end before it learns of these writes. */
+static void end_after_a_last_write(pid_t import, const char *source)
+{
+    kill(import, SIGSTOP);
+    assert_int_equal(post(source, "/v3/kv/put", "{\"key\":\"bGFzdA==\"}"), 200);
+    assert_int_equal(post(source, "/v3/kv/put", "{\"key\":\"bGFzdA==\",\"value\":\"MQ==\"}"), 200);
+    kill(import, SIGTERM);
+    kill(import, SIGCONT);
+    assert_int_equal(process_wait(import, WAIT_MS_MAX), 0);
+    assert_true(is_equal(source));
+}
+
 /* ---- etcd ---- */
 
 static void the_cluster_equals_an_etcd_that_is_written_whatever_breaks(void **state)
@@ -199,6 +210,7 @@ static void the_cluster_equals_an_etcd_that_is_written_whatever_breaks(void **st
     kill(import, SIGKILL);
     (void)process_wait(import, WAIT_MS_MAX);
     writes_wait(&writer, 100);
+    assert_int_equal(truncate(output, 0), 0);
     import = BEGIN("--from-etcd", etcd.address, "--follow");
     writes_wait(&writer, 50);
     cluster_node_kill(cluster, 0);
@@ -216,14 +228,28 @@ static void the_cluster_equals_an_etcd_that_is_written_whatever_breaks(void **st
     atomic_store(&writer.ended, true);
     pthread_join(thread, NULL);
     WAIT_UNTIL(is_equal(etcd.address));
-    kill(import, SIGTERM);
-    assert_int_equal(process_wait(import, WAIT_MS_MAX), 0);
+    WAIT_UNTIL(is_told("caught up"));
+    end_after_a_last_write(import, etcd.address);
     IMPORT(0, "0 keys set, 0 deleted", "--from-etcd", etcd.address, "--delete");
     etcd_remove(&etcd);
     cluster_stop(cluster);
 }
 
-static void a_key_with_a_lease_keeps_it(void **state)
+static long seconds_left(void)
+{
+    struct http_answer answer;
+    http_run(&(struct http_request){.method = "POST",
+                                    .address = cluster_address(cluster, 0),
+                                    .path = "/v3/lease/timetolive",
+                                    .body = "{\"ID\":77}"},
+             &answer);
+    const char *at = strstr(answer.body, "\"TTL\":\"");
+    long seconds = at != NULL ? strtol(at + strlen("\"TTL\":\""), NULL, 10) : 0;
+    http_free(&answer);
+    return seconds;
+}
+
+static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
 {
     struct etcd etcd;
     if (!etcd_start(&etcd)) {
@@ -235,7 +261,67 @@ static void a_key_with_a_lease_keeps_it(void **state)
     IMPORT(0, "1 keys set", "--from-etcd", etcd.address);
     assert_true(is_equal(etcd.address));
     assert_true(http_says(cluster_address(cluster, 0), "/lease/77", 200, "\"ttl\":500"));
+    /* A later import finds the key equal, and renews its lease all the same. */
+    WAIT_UNTIL(seconds_left() < 499);
+    uint64_t began_ms = clock_now_ms();
+    IMPORT(0, "0 keys set", "--from-etcd", etcd.address);
+    long left = seconds_left();
+    assert_true(left + (long)(clock_now_ms() - began_ms) / 1000 >= 499);
+
+    char body[800];
+    snprintf(body, sizeof(body), "{\"key\":\"%0700d\"}", 0);
+    assert_int_equal(post(etcd.address, "/v3/kv/put", body), 200);
+    IMPORT(CLI_REFUSED, "has 525 bytes", "--from-etcd", etcd.address);
+    IMPORT(0, "1 skipped", "--from-etcd", etcd.address, "--skip");
+    IMPORT(CLI_REFUSED, "does not answer as Consul does", "--from-consul", etcd.address);
     etcd_remove(&etcd);
+    cluster_stop(cluster);
+}
+
+/* ---- Consul ---- */
+
+static void change(const char *method, const char *address, const char *path)
+{
+    WAIT_UNTIL(http_status((struct http_request){
+                   .method = method, .address = address, .path = path, .body = "\xff{\""}) == 200);
+}
+
+static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
+{
+    struct cluster *consul = cluster_start(1, NULL);
+    const char *source = cluster_address(consul, 0), *own = cluster_address(cluster, 0);
+    change("PUT", source, "/v1/kv/a%20%C3%A7/%7D%22?cas=0&flags=18446744073709551615");
+    change("PUT", source, "/v1/kv/b%FF");
+    change("PUT", source, "/v1/kv/c");
+    IMPORT(0, "1 keys set", "--from-consul", source, "--prefix", "a ç/");
+    assert_true(http_says(own, "/v1/kv/a?recurse", 200, "\"Flags\":18446744073709551615,"));
+    IMPORT(CLI_REFUSED, "is not UTF-8", "--from-consul", source);
+    IMPORT(0, "1 keys set, 0 deleted, 1 were equal, 1 skipped", "--from-consul", source, "--skip");
+    change("DELETE", source, "/v1/kv/b%FF");
+
+    pid_t import = BEGIN("--from-consul", source, "--follow");
+    WAIT_UNTIL(is_told("caught up"));
+    change("DELETE", source, "/v1/kv/c");
+    WAIT_UNTIL(is_equal(source));
+    cluster_node_kill(consul, 0);
+    cluster_node_run(consul, 0);
+    change("PUT", source, "/v1/kv/d");
+    WAIT_UNTIL(is_equal(source));
+    end_after_a_last_write(import, source);
+
+    assert_int_equal(truncate(output, 0), 0);
+    import = BEGIN("--from-consul", source, "--follow");
+    WAIT_UNTIL(is_told("caught up"));
+    change("DELETE", source, "/v1/kv/?recurse");
+    assert_int_equal(process_wait(import, WAIT_MS_MAX), CLI_REFUSED);
+    IMPORT(0, "3 deleted", "--from-consul", source, "--delete", "--force");
+
+    IMPORT(CLI_USAGE, "are for --from-etcd", "--from-consul", source, "--user", "a");
+    IMPORT(CLI_USAGE, "are not for a file", output, "--prefix", "a");
+    expect(
+        0, "--from-consul",
+        process_run_list(60000, TIERKV_PATH, "complete", "2", "tierkv", "import", "--from", NULL));
+    cluster_stop(consul);
     cluster_stop(cluster);
 }
 
@@ -244,7 +330,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_cluster_equals_an_etcd_that_is_written_whatever_breaks,
                                         set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_key_with_a_lease_keeps_it, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(leases_are_kept_and_keys_that_are_too_long_are_named,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_cluster_follows_a_consul_but_not_into_emptiness, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
  * change is SOURCE_ANEW here, and the next scan reads the answer that has begun. */
 #include "cli/import/patience.h"
 #include "cli/import/source.h"
+#include "cli/rows.h"
 
 #include "client/base64.h"
 #include "client/endpoint.h"
@@ -161,13 +162,7 @@ static enum source_status entry_read(struct consul *consul, const char *text, si
     } else {
         memcpy(row->key, json_string_value(key), key_len);
         row->key[key_len] = row->value[row->value_len] = '\0';
-        if (is_mangled(text, n)) {
-            status =
-                source_fail(source, SOURCE_REFUSED,
-                            "Consul does not tell the bytes of the key %s, which is not UTF-8. "
-                            "Delete it there, or name a --prefix",
-                            row->key);
-        }
+        status = is_mangled(text, n) ? SOURCE_ILLEGIBLE : SOURCE_OK;
     }
     json_decref(entry);
     return status;
@@ -238,14 +233,31 @@ static const struct source_type type = {.name = "Consul",
                                         .follow = consul_follow,
                                         .close = consul_close};
 
+/* An exit code. */
+static int token_read(struct consul *consul)
+{
+    const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
+    char *text = NULL;
+    size_t n;
+    int code = path != NULL ? cli_file_read(path, sizeof(consul->token), &text, &n) : CLI_OK;
+    const char *token = text != NULL ? text : source_variable("CONSUL_HTTP_TOKEN");
+    if (code == CLI_OK && token != NULL &&
+        snprintf(consul->token, sizeof(consul->token), "X-Consul-Token: %.*s",
+                 (int)strcspn(token, "\r\n"), token) >= (int)sizeof(consul->token)) {
+        code = source_open_fail("--from-consul", "needs a shorter token");
+    }
+    free(text);
+    return code;
+}
+
 int consul_open(const struct cli *cli, struct source **ret_source)
 {
-    const char *prefix = cli->only != NULL ? cli->only : "", *token = getenv("CONSUL_HTTP_TOKEN");
+    const char *prefix = cli->only != NULL ? cli->only : "";
     const struct fetch_options options = {.endpoints = cli->from_consul,
                                           .port = "8500",
-                                          .authority = getenv("CONSUL_CACERT"),
-                                          .certificate = getenv("CONSUL_CLIENT_CERT"),
-                                          .key = getenv("CONSUL_CLIENT_KEY"),
+                                          .authority = source_variable("CONSUL_CACERT"),
+                                          .certificate = source_variable("CONSUL_CLIENT_CERT"),
+                                          .key = source_variable("CONSUL_CLIENT_KEY"),
                                           .authority_variable = "CONSUL_CACERT"};
     struct consul *consul = calloc(1, sizeof(*consul));
     if (consul == NULL) {
@@ -257,14 +269,10 @@ int consul_open(const struct cli *cli, struct source **ret_source)
     if (wrong == NULL && consul->target == NULL) {
         wrong = "out of memory";
     }
-    if (token != NULL && *token != '\0' &&
-        snprintf(consul->token, sizeof(consul->token), "X-Consul-Token: %s", token) >=
-            (int)sizeof(consul->token)) {
-        wrong = "needs a shorter CONSUL_HTTP_TOKEN";
-    }
-    if (wrong != NULL) {
+    int code = wrong != NULL ? source_open_fail("--from-consul", wrong) : token_read(consul);
+    if (code != CLI_OK) {
         consul_close(&consul->source);
-        return source_open_fail("--from-consul", wrong);
+        return code;
     }
     *ret_source = &consul->source;
     return CLI_OK;

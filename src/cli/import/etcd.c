@@ -58,6 +58,9 @@ enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json
     code = code != 0 ? code : row_number(within, "grpc_code");
     /* Invalid argument, no permission, precondition, not implemented, unauthenticated */
     bool refused = code == 3 || code == 7 || code == 9 || code == 12 || code == 16;
+    if (!refused && fetch != etcd->watch) { /* Another member may have a leader */
+        fetch_elsewhere(fetch);
+    }
     return source_fail(source, refused ? SOURCE_REFUSED : SOURCE_AGAIN, "%s: %s", endpoint,
                        message);
 }
@@ -215,6 +218,7 @@ static const struct source_type type = {.name = "etcd",
                                         .scan = etcd_scan,
                                         .next = etcd_next,
                                         .follow = etcd_follow,
+                                        .head_read = etcd_head_read,
                                         .lease_ttl = etcd_lease_ttl,
                                         .close = etcd_close};
 
@@ -252,9 +256,9 @@ int etcd_open(const struct cli *cli, struct source **ret_source)
     const char *prefix = cli->only != NULL ? cli->only : "";
     const struct fetch_options options = {.endpoints = cli->from_etcd,
                                           .port = "2379",
-                                          .authority = getenv("ETCDCTL_CACERT"),
-                                          .certificate = getenv("ETCDCTL_CERT"),
-                                          .key = getenv("ETCDCTL_KEY"),
+                                          .authority = source_variable("ETCDCTL_CACERT"),
+                                          .certificate = source_variable("ETCDCTL_CERT"),
+                                          .key = source_variable("ETCDCTL_KEY"),
                                           .authority_variable = "ETCDCTL_CACERT"};
     struct etcd *etcd = calloc(1, sizeof(*etcd));
     if (etcd == NULL) {

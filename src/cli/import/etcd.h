@@ -42,6 +42,7 @@ enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json
 enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct tierkv_row *row);
 
 enum source_status etcd_scan(struct source *source);
+enum source_status etcd_head_read(struct source *source);
 enum source_status etcd_next(struct source *source, const struct tierkv_row **ret_row);
 enum source_status etcd_follow(struct source *source, uint64_t wait_ms,
                                const struct tierkv_row **ret_rows, size_t *ret_n);

@@ -100,6 +100,27 @@ static enum source_status page_read(struct etcd *etcd)
     return next_set(etcd, json_object_get(root, "kvs"));
 }
 
+/* Asks for a key that the user may read. */
+enum source_status etcd_head_read(struct source *source)
+{
+    char *key = base64_encode(source->prefix, source->prefix_len + 1), *body = NULL;
+    int n = key != NULL ? asprintf(&body, "{\"key\":\"%s\",\"count_only\":true}", key) : -1;
+    free(key);
+    if (n < 0) {
+        return source_fail(source, SOURCE_REFUSED, "out of memory");
+    }
+    json_t *root = NULL;
+    bool is_long;
+    enum source_status status =
+        etcd_ask((struct etcd *)source, "kv/range", body, 0, &root, &is_long);
+    if (status == SOURCE_OK) {
+        source->head = row_number(json_object_get(root, "header"), "revision");
+    }
+    json_decref(root);
+    free(body);
+    return status;
+}
+
 enum source_status etcd_scan(struct source *source)
 {
     struct etcd *etcd = (struct etcd *)source;

@@ -34,6 +34,7 @@ static enum source_status watch_begin(struct etcd *etcd)
                  key, etcd->range_end, source->revision + 1) < 0) {
         body = NULL;
     }
+    etcd->token[0] = '\0'; /* It may have expired, which a watch takes for a lack of rights */
     enum source_status status = body != NULL ? etcd_authenticate(etcd) : SOURCE_OK;
     if (status == SOURCE_OK) {
         status = body != NULL ? etcd_begin(etcd, etcd->watch, "watch", body, require_leader, 0)

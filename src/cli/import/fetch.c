@@ -27,9 +27,9 @@ struct fetch {
     char *bytes; /* The answer, from `taken` on; a NUL follows */
     size_t taken, n, capacity;
     size_t limit; /* libcurl pauses there */
-    size_t received, bytes_max;
+    size_t received;
     uint64_t silence_ms, silent_ms;
-    bool runs, paused, too_long, no_memory;
+    bool runs, paused, no_memory;
 
     size_t looked; /* Where fetch_object() goes on */
     unsigned depth;
@@ -142,11 +142,10 @@ void fetch_close(struct fetch *fetch)
     free(fetch);
 }
 
-bool fetch_elsewhere(struct fetch *fetch)
+void fetch_elsewhere(struct fetch *fetch)
 {
     fetch_stop(fetch);
     fetch->at_endpoint = (fetch->at_endpoint + 1) % fetch->n_endpoints;
-    return fetch->at_endpoint != 0;
 }
 
 const char *fetch_endpoint(const struct fetch *fetch)
@@ -160,10 +159,6 @@ static size_t on_bytes(char *bytes, size_t unit, size_t count, void *context)
 {
     struct fetch *fetch = context;
     size_t n = unit * count;
-    if (fetch->bytes_max != 0 && fetch->received + n > fetch->bytes_max) {
-        fetch->too_long = true;
-        return CURL_WRITEFUNC_ERROR;
-    }
     if (fetch->n > fetch->limit) {
         fetch->paused = true;
         return CURL_WRITEFUNC_PAUSE;
@@ -259,9 +254,8 @@ bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
     fetch->request_body = NULL;
     fetch->taken = fetch->n = fetch->looked = fetch->received = 0;
     fetch->depth = 0;
-    fetch->in_text = fetch->escaped = fetch->paused = fetch->too_long = fetch->no_memory = false;
+    fetch->in_text = fetch->escaped = fetch->paused = fetch->no_memory = false;
     fetch->cause[0] = '\0';
-    fetch->bytes_max = request->bytes_max;
     fetch->silence_ms = request->silence_ms;
     fetch->silent_ms = 0;
     fetch->runs =
@@ -275,6 +269,9 @@ bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
 static const char *remedy_of(const struct fetch *fetch, CURLcode code)
 {
     bool secure = strncmp(fetch_endpoint(fetch), "https", 5) == 0;
+    if (strstr(fetch->cause, "alert") != NULL && strstr(fetch->cause, "certificate") != NULL) {
+        return ". The server wants a client certificate that it trusts: see tierkv import --help";
+    }
     switch (code) {
     case CURLE_SSL_CONNECT_ERROR:
         return ". If the server speaks HTTP without TLS, write http://";
@@ -326,7 +323,7 @@ static enum fetch_event fetch_finish(struct fetch *fetch)
         return FETCH_ENDED;
     }
     error_note(fetch, code);
-    return fetch->too_long ? FETCH_LONG : FETCH_FAILED;
+    return FETCH_FAILED;
 }
 
 enum fetch_event fetch_wait(struct fetch *fetch, uint64_t wait_ms)

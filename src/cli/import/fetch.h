@@ -22,14 +22,12 @@ struct fetch_request {
     const char *body;       /* NULL: a GET; else a POST with this JSON */
     const char *headers[3]; /* NULL: none */
     uint64_t silence_ms;    /* The longest time without a byte; 0: any */
-    size_t bytes_max;       /* Of the answer; 0: any */
 };
 
 enum fetch_event {
     FETCH_QUIET, /* Nothing came in that time */
     FETCH_BYTES, /* The status is known, and bytes may have come */
     FETCH_ENDED, /* The answer is complete */
-    FETCH_LONG,  /* It has more than `bytes_max` */
     FETCH_FAILED /* See fetch_error() */
 };
 
@@ -56,8 +54,8 @@ bool fetch_object(struct fetch *fetch, const char **ret_text, size_t *ret_n);
 /* All that has come and was not taken, with a NUL at the end. */
 const char *fetch_text(const struct fetch *fetch, size_t *ret_n);
 
-/* The next requests go to the next server. False: that is the first one again. */
-bool fetch_elsewhere(struct fetch *fetch);
+/* The next requests go to the next server. */
+void fetch_elsewhere(struct fetch *fetch);
 const char *fetch_endpoint(const struct fetch *fetch);
 /* Why the last request failed, with the endpoint. */
 const char *fetch_error(const struct fetch *fetch);

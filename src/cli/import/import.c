@@ -22,6 +22,8 @@
 #define QUIET_MS 300
 /* Between two lines about the progress. */
 #define TELL_MS 10000
+/* In a row, of which none comes to its end. */
+#define COMPARISONS_MAX 20
 
 struct copy {
     struct cli *cli;
@@ -30,6 +32,7 @@ struct copy {
     struct target target;
     bool deletes;  /* Also keys that the source lacks */
     bool compared; /* At least once */
+    bool is_whole; /* No change up to the source's `revision` was dropped */
     uint64_t n_equal;
     /* Progress */
     bool caught_up;
@@ -64,6 +67,13 @@ static int source_code(const struct copy *copy, enum source_status status)
     return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;
 }
 
+/* A renewal that finds no server is repeated by the next call. */
+static int leases_tend(struct copy *copy)
+{
+    enum source_status status = leases_renew(&copy->target.leases, copy->cli->client, copy->source);
+    return status == SOURCE_AGAIN ? CLI_OK : source_code(copy, status);
+}
+
 /* ---- Comparison ---- */
 
 /* Beside the rows, what shows that the source keeps the order of keys. */
@@ -89,7 +99,15 @@ static int there_next(struct copy *copy, struct comparison *comparison)
     }
     do {
         status = source_next(copy->source, &comparison->there);
-    } while (source_again(copy, status));
+        row = comparison->there;
+        int code = status == SOURCE_ILLEGIBLE
+                       ? target_refuse(&copy->target, row->key, row->key_len,
+                                       "is not UTF-8, and the source does not tell its bytes")
+                       : CLI_OK;
+        if (code != CLI_OK) {
+            return code;
+        }
+    } while (status == SOURCE_ILLEGIBLE || source_again(copy, status));
     const struct tierkv_row last = {.key = comparison->last, .key_len = comparison->last_len};
     if (status == SOURCE_OK && comparison->there != NULL && last.key != NULL &&
         row_compare(&last, comparison->there) >= 0) {
@@ -113,9 +131,7 @@ static int here_next(struct copy *copy, struct comparison *comparison)
         if (rows->status == TIERKV_GONE) { /* It was changed too much meanwhile */
             return TARGET_ANEW;
         }
-        bool passing = rows->status == TIERKV_UNREACHABLE || rows->status == TIERKV_TIMEOUT ||
-                       rows->status == TIERKV_UNAVAILABLE;
-        if (!passing ||
+        if (!patience_helps(rows->status) ||
             !patience_wait(&copy->target.patience, tierkv_client_error_text(copy->cli->client))) {
             return cli_report(copy->cli, rows->status);
         }
@@ -137,8 +153,9 @@ static int key_compare(struct copy *copy, struct comparison *comparison)
         code = target_delete(&copy->target, here);
     } else if (order < 0 || (order == 0 && !is_equal(there, here))) {
         code = target_put(&copy->target, there);
-    } else {
-        copy->n_equal += order == 0;
+    } else if (order == 0) {
+        copy->n_equal++;
+        code = target_keep(&copy->target, there);
     }
     if (code == CLI_OK && order <= 0) {
         code = there_next(copy, comparison);
@@ -149,10 +166,15 @@ static int key_compare(struct copy *copy, struct comparison *comparison)
     return code;
 }
 
-/* A wrong prefix or a token without rights would delete everything. */
+/* A wrong prefix, a token without rights or a source that has lost its data would delete everything. */
 static int emptiness_check(const struct copy *copy, const struct comparison *comparison)
 {
-    if (comparison->there != NULL || comparison->here == NULL || !copy->deletes || copy->compared ||
+    if (comparison->there == NULL && !copy->compared) {
+        fprintf(
+            stderr,
+            "tierkv: nothing to copy. If there should be keys, check the prefix and your rights\n");
+    }
+    if (comparison->there != NULL || comparison->here == NULL || !copy->deletes ||
         copy->cli->force) {
         return CLI_OK;
     }
@@ -170,6 +192,10 @@ static int compare_once(struct copy *copy)
     struct comparison comparison = {0};
     enum source_status status;
     uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
+    int code = target_flush(&copy->target); /* Or the rows of the cluster would lack it */
+    if (code != CLI_OK) {
+        return code;
+    }
     copy->n_equal = 0;
     do {
         status = source_scan(copy->source);
@@ -177,13 +203,14 @@ static int compare_once(struct copy *copy)
     rows_open(&comparison.rows, copy->cli, copy->source->prefix, copy->source->prefix_len, 0);
     comparison.rows.options.level = TIERKV_LEVEL_CONSISTENT;
     comparison.rows.silent = true;
-    int code = source_code(copy, status);
+    code = source_code(copy, status);
     code = code == CLI_OK ? there_next(copy, &comparison) : code;
     code = code == CLI_OK ? here_next(copy, &comparison) : code;
     code = code == CLI_OK ? emptiness_check(copy, &comparison) : code;
     while (code == CLI_OK && (comparison.there != NULL || comparison.here != NULL) &&
            !import_is_ended()) {
         code = key_compare(copy, &comparison);
+        code = code == CLI_OK ? leases_tend(copy) : code;
     }
     if (code == CLI_OK || code == TARGET_ANEW) {
         int flushed = target_flush(&copy->target);
@@ -192,7 +219,7 @@ static int compare_once(struct copy *copy)
     rows_close(&comparison.rows);
     free(comparison.last);
     if (code == CLI_OK && !import_is_ended()) {
-        copy->compared = true;
+        copy->compared = copy->is_whole = true;
         copy->current_ms = copy->changed_ms = began_ms;
     }
     return code;
@@ -200,11 +227,17 @@ static int compare_once(struct copy *copy)
 
 static int compare_all(struct copy *copy)
 {
-    int code;
-    do {
-        code = compare_once(copy);
-    } while (code == TARGET_ANEW && !import_is_ended());
-    return code == TARGET_ANEW ? CLI_OK : code;
+    copy->is_whole = false;
+    for (unsigned i = 0; i < COMPARISONS_MAX; i++) {
+        int code = compare_once(copy);
+        if (code != TARGET_ANEW || import_is_ended()) {
+            return code == TARGET_ANEW ? CLI_OK : code;
+        }
+    }
+    fprintf(stderr,
+            "tierkv: the comparison had to begin anew %d times; copy parts with --prefix. %s\n",
+            COMPARISONS_MAX, copy->source->error);
+    return CLI_UNAVAILABLE;
 }
 
 /* ---- Progress ---- */
@@ -293,10 +326,42 @@ static int follow_once(struct copy *copy)
     }
     code = code == CLI_OK ? source_code(copy, status) : code;
     if (code == CLI_OK && copy->source->attached) {
-        status = leases_renew(&copy->target.leases, copy->cli->client, copy->source);
-        code = status == SOURCE_AGAIN ? CLI_OK : source_code(copy, status);
+        code = leases_tend(copy);
     }
     return code == CLI_OK ? progress_tell(copy) : code;
+}
+
+/* Takes changes until the cluster has the revision that the source has now. TARGET_ANEW: they do not show
+ * that, for example because the last one was outside the prefix. */
+static int head_reach(struct copy *copy)
+{
+    struct source *source = copy->source;
+    if (!copy->is_whole || source->type->head_read == NULL ||
+        source->type->head_read(source) != SOURCE_OK || source->head < source->revision) {
+        return TARGET_ANEW;
+    }
+    const uint64_t head = source->head;
+    int code = CLI_OK;
+    copy->changed_ms = cli_now_ms(CLOCK_MONOTONIC);
+    while (code == CLI_OK && source->revision < head) {
+        code = cli_now_ms(CLOCK_MONOTONIC) - copy->changed_ms < QUIET_MS ? follow_once(copy)
+                                                                         : TARGET_ANEW;
+    }
+    return code;
+}
+
+/* The user has ended the import, and will send clients to the cluster. It must have all that they have written. */
+static int follow_finish(struct copy *copy)
+{
+    import_resume();
+    copy->patience.most_ms = copy->target.patience.most_ms = copy->target.lease_patience.most_ms =
+        copy->cli->timeout_ms;
+    int code = head_reach(copy);
+    code = code == CLI_OK ? target_flush(&copy->target) : code;
+    code = code == CLI_OK ? leases_tend(copy) : code;
+    code = code == TARGET_ANEW ? compare_all(copy) : code;
+    copy->caught_up = true;
+    return code == CLI_OK ? state_print(copy, 0) : code;
 }
 
 static int follow(struct copy *copy)
@@ -309,13 +374,15 @@ static int follow(struct copy *copy)
             code = code == CLI_OK && !import_is_ended() ? progress_tell(copy) : code;
         }
     }
-    if (code != CLI_OK && !import_is_ended()) {
+    if (!import_is_ended()) {
         return code;
     }
-    code = target_flush(&copy->target);
-    code =
-        code == CLI_OK ? state_print(copy, cli_now_ms(CLOCK_MONOTONIC) - copy->current_ms) : code;
-    return code != CLI_OK ? code : copy->caught_up ? CLI_OK : CLI_NO;
+    if (!copy->compared) {
+        fprintf(stderr, "tierkv: ended before all keys were copied\n");
+        return CLI_NO;
+    }
+    copy->is_whole = copy->is_whole && code == CLI_OK;
+    return follow_finish(copy);
 }
 
 int import_copy(struct cli *cli)

@@ -1,6 +1,7 @@
 /* See leases.h. */
 #include "cli/import/leases.h"
 
+#include "cli/import/patience.h"
 #include "client/call.h"
 
 #include <inttypes.h>
@@ -9,13 +10,12 @@
 
 /* A lease is renewed so often within its time. */
 #define RENEWALS 3
+#define AGAIN_MS 200 /* After a server has not answered */
 
 static enum source_status cluster_fail(struct source *source, const struct tierkv_client *client,
                                        int error)
 {
-    bool passing = error == TIERKV_UNREACHABLE || error == TIERKV_TIMEOUT ||
-                   error == TIERKV_UNAVAILABLE || error == TIERKV_OUTCOME_UNKNOWN;
-    return source_fail(source, passing ? SOURCE_AGAIN : SOURCE_REFUSED, "lease: %s",
+    return source_fail(source, patience_helps(error) ? SOURCE_AGAIN : SOURCE_REFUSED, "lease: %s",
                        tierkv_client_error_text(client));
 }
 
@@ -76,25 +76,28 @@ static int lease_grant(struct tierkv_client *client, uint64_t id, uint64_t secon
 }
 
 enum source_status leases_take(struct leases *leases, struct tierkv_client *client,
-                               struct source *source, uint64_t id, bool *ret_over)
+                               struct source *source, uint64_t id, enum lease_finding *ret_finding)
 {
     size_t at = lease_find(leases, id);
     uint64_t seconds = 0;
-    *ret_over = false;
+    *ret_finding = LEASE_OVER;
     if (at < leases->n && leases->list[at].id == id) {
+        *ret_finding = leases->list[at].is_new ? LEASE_NEW : LEASE_KEPT;
         return SOURCE_OK;
     }
     enum source_status status = source_lease_ttl(source, id, &seconds);
     if (status != SOURCE_OK || seconds == 0) {
-        *ret_over = status == SOURCE_OK;
         return status;
     }
     int error = tierkv_lease_renew(client, id);
-    error = error == TIERKV_NOT_FOUND ? lease_grant(client, id, seconds) : error;
+    bool is_new = error == TIERKV_NOT_FOUND;
+    *ret_finding = is_new ? LEASE_NEW : LEASE_KEPT;
+    error = is_new ? lease_grant(client, id, seconds) : error;
     if (error != 0) {
         return cluster_fail(source, client, error);
     }
     const struct lease lease = {.id = id,
+                                .is_new = is_new,
                                 .ttl_ms = seconds * 1000,
                                 .due_ms = cli_now_ms(CLOCK_MONOTONIC) + seconds * 1000 / RENEWALS};
     return lease_add(leases, at, &lease) ? SOURCE_OK
@@ -132,7 +135,7 @@ enum source_status leases_renew(struct leases *leases, struct tierkv_client *cli
         }
     }
     leases->n = kept;
-    leases->due_ms = next_ms;
+    leases->due_ms = status == SOURCE_AGAIN ? cli_now_ms(CLOCK_MONOTONIC) + AGAIN_MS : next_ms;
     return status;
 }
 

@@ -7,6 +7,7 @@
 
 struct lease {
     uint64_t id;
+    bool is_new; /* This import has made it */
     uint64_t ttl_ms;
     uint64_t due_ms; /* When it is renewed */
 };
@@ -17,10 +18,15 @@ struct leases {
     uint64_t due_ms; /* Of the first */
 };
 
-/* Makes sure that the cluster has the lease. *ret_over: the source has it no longer, and its keys neither.
- * SOURCE_AGAIN also if the cluster does not answer. */
+enum lease_finding {
+    LEASE_OVER, /* The source has it no longer, and its keys neither */
+    LEASE_NEW,  /* The cluster lacked it, and so its keys, whatever it has shown before */
+    LEASE_KEPT,
+};
+
+/* Makes sure that the cluster has the lease. SOURCE_AGAIN also if the cluster does not answer. */
 enum source_status leases_take(struct leases *leases, struct tierkv_client *client,
-                               struct source *source, uint64_t id, bool *ret_over);
+                               struct source *source, uint64_t id, enum lease_finding *ret_finding);
 /* Renews those that are due. SOURCE_ANEW: the cluster has lost one, and so its keys. */
 enum source_status leases_renew(struct leases *leases, struct tierkv_client *client,
                                 struct source *source);

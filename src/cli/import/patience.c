@@ -32,6 +32,13 @@ bool import_is_ended(void)
     return ended != 0;
 }
 
+void import_resume(void)
+{
+    signal(SIGINT, SIG_DFL);
+    signal(SIGTERM, SIG_DFL);
+    ended = 0;
+}
+
 void import_pause(uint64_t ms)
 {
     const struct timespec pause = {.tv_sec = (time_t)(ms / 1000),
@@ -72,4 +79,10 @@ void patience_renew(struct patience *patience)
     patience->met = true;
     patience->told = false;
     patience->began_ms = 0;
+}
+
+bool patience_helps(int status)
+{
+    return status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT ||
+           status == TIERKV_UNAVAILABLE || status == TIERKV_OUTCOME_UNKNOWN;
 }

@@ -19,9 +19,14 @@ bool patience_wait(struct patience *patience, const char *why);
 /* The server has answered. */
 void patience_renew(struct patience *patience);
 
+/* Whether a request that failed with this TIERKV_ code may succeed later. */
+bool patience_helps(int status);
+
 /* SIGINT and SIGTERM end the import after what it is doing. A second one ends it at once. */
 void import_end_on_signals(void);
 bool import_is_ended(void);
+/* Takes the end back, for the last steps. Any further signal ends the program. */
+void import_resume(void);
 /* Returns early if the import is ended. */
 void import_pause(uint64_t ms);
 

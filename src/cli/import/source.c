@@ -4,7 +4,14 @@
 #include "cli/options.h"
 
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
+
+const char *source_variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value != NULL && *value != '\0' ? value : NULL;
+}
 
 enum source_status source_fail(struct source *source, enum source_status status, const char *format,
                                ...)
@@ -31,6 +38,12 @@ enum source_status source_strange(struct source *source, const struct fetch *fet
     if (memmem(text, n, "HTTPS", 5) != NULL) {
         return source_fail(source, SOURCE_REFUSED, "%s speaks TLS: write https://",
                            fetch_endpoint(fetch));
+    }
+    if (memmem(text, n, "CommonName", 10) != NULL) {
+        return source_fail(
+            source, SOURCE_REFUSED,
+            "%s takes no user from a certificate: use one without a common name, and --user",
+            fetch_endpoint(fetch));
     }
     return source_fail(source, SOURCE_REFUSED, "%s does not answer as %s does (status %ld): %s",
                        fetch_endpoint(fetch), source->type->name, fetch_status(fetch), expected);

@@ -11,9 +11,10 @@
 
 enum source_status {
     SOURCE_OK,
-    SOURCE_AGAIN,  /* No answer; the same call may succeed later */
-    SOURCE_ANEW,   /* The source no longer has what is next: scan it again */
-    SOURCE_REFUSED /* No repetition helps */
+    SOURCE_AGAIN,     /* No answer; the same call may succeed later */
+    SOURCE_ANEW,      /* The source no longer has what is next: scan it again */
+    SOURCE_ILLEGIBLE, /* The source does not tell all bytes of this key. Others follow */
+    SOURCE_REFUSED    /* No repetition helps */
 };
 
 struct source;
@@ -24,6 +25,8 @@ struct source_type {
     enum source_status (*next)(struct source *source, const struct tierkv_row **ret_row);
     enum source_status (*follow)(struct source *source, uint64_t wait_ms,
                                  const struct tierkv_row **ret_rows, size_t *ret_n);
+    /* Brings source.head up to date. NULL: only a scan tells what the source has now */
+    enum source_status (*head_read)(struct source *source);
     /* NULL: keys have no leases */
     enum source_status (*lease_ttl)(struct source *source, uint64_t lease, uint64_t *ret_seconds);
     void (*close)(struct source *source);
@@ -79,6 +82,8 @@ static inline void source_close(struct source *source)
     }
 }
 
+/* An environment variable; NULL: it is absent or empty. */
+const char *source_variable(const char *name);
 /* Notes why a call failed. Returns `status`. */
 __attribute__((format(printf, 3, 4))) enum source_status
 source_fail(struct source *source, enum source_status status, const char *format, ...);

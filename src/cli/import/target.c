@@ -38,8 +38,7 @@ static uint64_t key_hash(const void *key, size_t n)
     return hash;
 }
 
-/* Ends the import, or leaves the key out if the user wants that. */
-static int key_refuse(struct target *target, const void *key, size_t n, const char *why)
+int target_refuse(struct target *target, const void *key, size_t n, const char *why)
 {
     uint64_t hash = key_hash(key, n);
     for (size_t i = 0; i < target->n_skipped && i < NAMED_MAX; i++) {
@@ -70,12 +69,6 @@ static int key_refuse(struct target *target, const void *key, size_t n, const ch
 
 /* ---- Writing ---- */
 
-static bool is_passing(int status)
-{
-    return status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT ||
-           status == TIERKV_UNAVAILABLE || status == TIERKV_OUTCOME_UNKNOWN;
-}
-
 /* Repeats the transaction until the cluster has answered. A TIERKV_ code. */
 static int operations_send(struct target *target, const struct tierkv_operation *operations,
                            size_t n)
@@ -86,7 +79,7 @@ static int operations_send(struct target *target, const struct tierkv_operation 
         int status = n == 1 && operations->change == TIERKV_CHANGE_PUT
                          ? changes_put_alone(client, operations, &revision)
                          : tierkv_txn(client, NULL, 0, operations, n, &revision);
-        if (!is_passing(status)) {
+        if (!patience_helps(status)) {
             patience_renew(&target->patience);
             return status;
         }
@@ -121,7 +114,7 @@ static int operations_write(struct target *target, const struct tierkv_operation
     if (n == 1) {
         char text[512];
         snprintf(text, sizeof(text), "has a value of %zu bytes: %s", operations->value_len, why);
-        return key_refuse(target, operations->key, operations->key_len, text);
+        return target_refuse(target, operations->key, operations->key_len, text);
     }
     int code = CLI_OK;
     for (size_t i = 0; i < n && code == CLI_OK; i++) { /* Which one is too large? */
@@ -204,27 +197,46 @@ int target_delete(struct target *target, const struct tierkv_row *row)
                                &(struct tierkv_operation){.change = TIERKV_CHANGE_DELETE});
 }
 
+static int lease_take(struct target *target, uint64_t lease, enum lease_finding *ret_finding)
+{
+    enum source_status status;
+    if (lease == 0) {
+        *ret_finding = LEASE_KEPT;
+        return CLI_OK;
+    }
+    do {
+        status =
+            leases_take(&target->leases, target->cli->client, target->source, lease, ret_finding);
+    } while (status == SOURCE_AGAIN &&
+             patience_wait(&target->lease_patience, target->source->error));
+    if (status != SOURCE_OK) {
+        fprintf(stderr, "tierkv: %s\n", target->source->error);
+        return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;
+    }
+    patience_renew(&target->lease_patience);
+    return CLI_OK;
+}
+
+int target_keep(struct target *target, const struct tierkv_row *row)
+{
+    enum lease_finding finding;
+    int code = lease_take(target, row->lease, &finding);
+    return code == CLI_OK && finding == LEASE_NEW ? target_put(target, row) : code;
+}
+
 int target_put(struct target *target, const struct tierkv_row *row)
 {
     if (row->key_len > KEY_BYTES_MAX) {
         char text[64];
         snprintf(text, sizeof(text), "has %zu bytes, and at most %d are possible", row->key_len,
                  KEY_BYTES_MAX);
-        return key_refuse(target, row->key, row->key_len, text);
+        return target_refuse(target, row->key, row->key_len, text);
     }
-    bool over = false;
-    enum source_status status = SOURCE_OK;
-    while (row->lease != 0 &&
-           (status = leases_take(&target->leases, target->cli->client, target->source, row->lease,
-                                 &over)) == SOURCE_AGAIN &&
-           patience_wait(&target->lease_patience, target->source->error)) {
-    }
-    if (status != SOURCE_OK) {
-        fprintf(stderr, "tierkv: %s\n", target->source->error);
-        return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;
-    }
-    if (over) { /* So is the key: the source tells of that later */
-        return CLI_OK;
+    enum lease_finding finding;
+    int code = lease_take(target, row->lease, &finding);
+    if (code != CLI_OK ||
+        finding == LEASE_OVER) { /* So is the key: the source tells of that later */
+        return code;
     }
     return operation_add(target, row,
                          &(struct tierkv_operation){.value_len = row->value_len,

@@ -27,6 +27,10 @@ struct target {
 
 /* Sets a key with its value, flags and lease. */
 int target_put(struct target *target, const struct tierkv_row *row);
+/* The cluster has the key already. Its lease must last. */
+int target_keep(struct target *target, const struct tierkv_row *row);
+/* Ends the import, or leaves the key out if the user wants that. `why` follows the key in a sentence. */
+int target_refuse(struct target *target, const void *key, size_t n, const char *why);
 int target_delete(struct target *target, const struct tierkv_row *row);
 /* Writes what is waiting. */
 int target_flush(struct target *target);
