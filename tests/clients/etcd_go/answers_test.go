@@ -90,12 +90,8 @@ func level() int64 {
 	}
 }
 
-// nextEvents are those of one revision, by key.
 func nextEvents(changes clientv3.WatchChan) string {
-	message := receive(changes)
-	events := message.Events
-	sort.Slice(events, func(a, b int) bool { return bytes.Compare(events[a].Kv.Key, events[b].Kv.Key) < 0 })
-	return canonical(must(json.Marshal(message)))
+	return canonical(must(json.Marshal(receive(changes))))
 }
 
 // It compares the lists of leases, so it must be the first test.
