@@ -73,8 +73,8 @@ def start_cluster(stack: ExitStack, folder: Path, program: str) -> list[Server]:
     nodes: list[Server] = []
     for name in ("n0", "n1", "n2"):
         addresses = {kind: free_address(stack) for kind in ("http", "raft", "etcd", "dns")}
-        # The long timeout keeps the leader in office on a busy machine.
-        arguments = [program, f"--data-dir={folder / name}", f"--node-id={name}", "--election-timeout=5s"]
+        arguments = [program, f"--data-dir={folder / name}", f"--node-id={name}"]
+        arguments += ["--election-timeout=5s", f"--request-timeout={WAIT_S_MAX}s"]  # For a busy machine
         arguments += [f"--{kind}-listen={address}" for kind, address in addresses.items()]
         arguments += [f"--join={first.addresses['http']}" for first in nodes[:1]]
         nodes.append(Server(folder / f"{name}.log", arguments, addresses))

@@ -66,15 +66,20 @@ func TestAWaiterThatLeavesOrLosesItsLeaseGetsNoLock(t *testing.T) {
 func TestAnObserverSeesEachProclamationAndTheNextLeader(t *testing.T) {
 	onBoth(t, func(t *testing.T, s store) {
 		name, elections := []byte("observed"), epb.NewElectionClient(s.node(0).ActiveConnection())
-		stream := must(elections.Observe(ctx, &epb.LeaderRequest{Name: name}))
-		sees := func(value string) { expect(t, "value", string(must(stream.Recv()).Kv.Value), value) }
+		patience, leave := context.WithTimeout(ctx, waitMax)
+		defer leave()
+		stream := must(elections.Observe(patience, &epb.LeaderRequest{Name: name}))
+		sees := func(value string, version int) {
+			kv := must(stream.Recv()).Kv
+			expect(t, "value and version", fmt.Sprint(string(kv.Value), kv.Version), fmt.Sprint(value, version))
+		}
 		for _, candidate := range []string{"a", "b"} {
 			leader := must(elections.Campaign(ctx, &epb.CampaignRequest{Name: name, Value: []byte(candidate),
 				Lease: int64(newSession(t, s.node(0)).Lease())})).Leader
-			sees(candidate)
+			sees(candidate, 1)
 			together(5, func(int) { must(elections.Proclaim(ctx, &epb.ProclaimRequest{Leader: leader})) })
-			for i := 0; i < 5; i++ {
-				sees("")
+			for i := 0; i < 5 && !t.Failed(); i++ {
+				sees("", 2+i)
 			}
 			must(elections.Resign(ctx, &epb.ResignRequest{Leader: leader}))
 		}

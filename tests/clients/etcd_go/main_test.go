@@ -15,6 +15,8 @@ import (
 	"go.uber.org/zap"
 )
 
+const waitMax = 2 * time.Minute
+
 var (
 	ctx = context.Background()
 	// One client for each node of TierKV. The first talks to a follower.
@@ -88,7 +90,7 @@ func receive[T any](channel <-chan T) T {
 			panic("the stream has ended")
 		}
 		return value
-	case <-time.After(2 * time.Minute):
+	case <-time.After(waitMax):
 		panic("nothing has come")
 	}
 }
