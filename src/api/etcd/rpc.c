@@ -84,6 +84,8 @@ static void answer_end(struct rpc *rpc)
     if (rpc->call->method->sent == NULL) {
         request_take(rpc->steps.request);
         grpc_end(rpc->call, 0, NULL);
+    } else {
+        rpc_sent(rpc->call);
     }
 }
 
@@ -91,7 +93,7 @@ void rpc_sent(struct grpc_call *call)
 {
     struct rpc *rpc = call->own;
 
-    if (rpc->out != NULL && rpc->steps.request->waits) {
+    if (rpc->out != NULL && rpc->steps.request->waits && grpc_has_room(call)) {
         rpc->out = NULL;
         steps_run(&rpc->steps);
     }

@@ -64,7 +64,7 @@ struct rpc {
 #define RPC_OWN_BYTES sizeof(struct rpc)
 
 void rpc_message(struct grpc_call *call, const void *bytes, size_t n);
-/* For a stream of answers: the call goes on when the last one has left. */
+/* For a stream of answers: the call goes on once there is room for the next. */
 void rpc_sent(struct grpc_call *call);
 void rpc_closed(struct grpc_call *call);
 void rpc_fixed(struct grpc_call *call, const void *bytes, size_t n);
