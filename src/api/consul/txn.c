@@ -169,7 +169,7 @@ static size_t guards_write(struct txn *txn, struct command_op *ops)
 static void changes_submit(struct txn *txn)
 {
     const struct txn_state *state = &txn->state;
-    struct command_op *ops = calloc(txn->body.n + state->n_changes, sizeof(*ops));
+    struct command_op *ops = calloc(txn->body.n + state->n_changes + 1, sizeof(*ops));
     struct replica_operation *operation = NULL;
     size_t n = txn->n_guards = ops != NULL ? guards_write(txn, ops) : 0;
 

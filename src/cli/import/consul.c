@@ -198,7 +198,7 @@ static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
                                         const struct tierkv_row **ret_rows, size_t *ret_n)
 {
     struct consul *consul = (struct consul *)source;
-    uint64_t index, now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    uint64_t index = 0, now_ms = cli_now_ms(CLOCK_MONOTONIC);
     *ret_rows = NULL;
     *ret_n = 0;
     if (now_ms < consul->next_ms) {

@@ -334,7 +334,7 @@ enum fetch_event fetch_wait(struct fetch *fetch, uint64_t wait_ms)
     room_make(fetch);
     size_t received = fetch->received;
     long status = fetch_status(fetch);
-    uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC), now_ms = began_ms;
+    uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC), now_ms;
     for (;;) {
         int running = 0;
         if (curl_multi_perform(fetch->multi, &running) != CURLM_OK || running == 0) {
