@@ -23,10 +23,10 @@ static size_t status_fields(const struct grpc_stream *stream, nghttp2_nv fields[
 {
     static const char numbers[][3] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
                                       "9", "10", "11", "12", "13", "14", "15", "16"};
-    const char *number = numbers[stream->code];
     size_t n = 0;
 
     assert(stream->code >= 0 && (size_t)stream->code < sizeof(numbers) / sizeof(numbers[0]));
+    const char *number = numbers[stream->code];
     fields[n++] = (nghttp2_nv){LITERAL("grpc-status"), LITERAL(number), 11, strlen(number), LIVES};
     if (stream->reason.n > 0) {
         fields[n++] = (nghttp2_nv){LITERAL("grpc-message"), LITERAL(stream->reason.bytes), 12,

@@ -187,12 +187,14 @@ static void former_deliver(struct watching *watching, struct former *former,
         former_fail(former, REPLICA_NO_MEMORY);
         return;
     }
-    while (told.page.n > 0 && (subscriber = waiting_next(former)) != NULL) {
-        watcher_restart(watching->hub, &subscriber->watcher, told.page.revision);
+    struct watch_page page = told.page;
+    while (page.n > 0 && (subscriber = waiting_next(former)) != NULL) {
+        watcher_restart(watching->hub, &subscriber->watcher, page.revision);
         watcher_pause(&subscriber->watcher);
-        metrics_add(METRIC_WATCH_EVENTS, told.page.n);
-        subscriber->type->deliver(subscriber, &told.page, told.previous);
+        metrics_add(METRIC_WATCH_EVENTS, page.n);
+        subscriber->type->deliver(subscriber, &page, told.previous);
     }
+    told.page = page;       /* With the texts that were made of it */
     former_fail(former, 0); /* None is left, unless the history lacks the page */
     told_free(&told);
 }
@@ -315,7 +317,9 @@ void former_ask(struct subscriber *subscriber, const struct watch_page *page)
 
 void formers_free(struct watching *watching)
 {
-    while (!h2o_linklist_is_empty(&watching->formers)) {
-        former_free(former_at(watching->formers.next));
+    for (h2o_linklist_t *link = watching->formers.next, *next; link != &watching->formers;
+         link = next) {
+        next = link->next;
+        former_free(former_at(link));
     }
 }

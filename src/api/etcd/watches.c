@@ -517,12 +517,14 @@ void watches_open(struct watches *watches, struct loop *loop, const struct watch
 
 void watches_close(struct watches *watches)
 {
-    while (!h2o_linklist_is_empty(&watches->turns)) {
-        watch_free(H2O_STRUCT_FROM_MEMBER(struct watch, turn, watches->turns.next));
+    for (h2o_linklist_t *link = watches->turns.next, *next; link != &watches->turns; link = next) {
+        next = link->next;
+        watch_free(H2O_STRUCT_FROM_MEMBER(struct watch, turn, link));
     }
     for (size_t i = 0; i < watches->n_buckets; i++) {
-        while (watches->buckets[i] != NULL) {
-            watch_free(watches->buckets[i]);
+        for (struct watch *watch = watches->buckets[i], *next; watch != NULL; watch = next) {
+            next = watch->next;
+            watch_free(watch);
         }
     }
     if (watches->buckets != &watches->bucket) {

@@ -158,13 +158,12 @@ static void a_wrong_call_is_refused_and_the_connection_goes_on(void **state)
 
 static void any_authority_is_accepted(void **state)
 {
-    static const char *const sent_by_etcdctl[] = {"http://127.0.0.1:2379", "#initially=[a:1;b:2]",
-                                                  ""};
+    static const char *const authorities[] = {"http://127.0.0.1:2379", "#initially=[a:1;b:2]", ""};
     struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
 
-    for (size_t i = 0; i < sizeof(sent_by_etcdctl) / sizeof(sent_by_etcdctl[0]); i++) {
+    for (size_t i = 0; i < sizeof(authorities) / sizeof(authorities[0]); i++) {
         struct grpc_client_call *call =
-            begin_with(client, "/test.Test/Echo", ":authority", sent_by_etcdctl[i]);
+            begin_with(client, "/test.Test/Echo", ":authority", authorities[i]);
         grpc_client_send(call, "a", 1, true);
         expect_message(call, "a");
     }
