@@ -187,17 +187,15 @@ static void former_deliver(struct watching *watching, struct former *former,
         former_fail(former, REPLICA_NO_MEMORY);
         return;
     }
-    struct watch_page page = told.page;
-    while (page.n > 0 && (subscriber = waiting_next(former)) != NULL) {
-        watcher_restart(watching->hub, &subscriber->watcher, page.revision);
+    while (told.page.n > 0 && (subscriber = waiting_next(former)) != NULL) {
+        watcher_restart(watching->hub, &subscriber->watcher, told.page.revision);
         watcher_pause(&subscriber->watcher);
-        metrics_add(METRIC_WATCH_EVENTS, page.n);
-        subscriber->type->deliver(subscriber, &page, told.previous);
+        metrics_add(METRIC_WATCH_EVENTS, told.page.n);
+        subscriber->type->deliver(subscriber, &told.page, told.previous);
     }
-    told.page = page;       /* With the texts that were made of it */
     former_fail(former, 0); /* None is left, unless the history lacks the page */
     told_free(&told);
-}
+} /* NOLINT(clang-analyzer-unix.Malloc): told_free() has freed the events */
 
 static void former_answered(struct watching *watching, struct question *question,
                             const struct replica_operation *operation)
