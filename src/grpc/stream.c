@@ -118,7 +118,7 @@ static void stream_count(struct grpc_stream *stream)
 
 /* ---- For the endpoints ---- */
 
-static struct grpc_stream *stream_of(const struct grpc_call *call)
+static struct grpc_stream *stream_of(struct grpc_call *call)
 {
     return H2O_STRUCT_FROM_MEMBER(struct grpc_stream, call, call);
 }

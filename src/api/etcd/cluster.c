@@ -44,7 +44,7 @@ int64_t cluster_compacted(void)
 
 static struct steps *steps_of(const struct call *call)
 {
-    return H2O_STRUCT_FROM_MEMBER(struct steps, call, call);
+    return H2O_STRUCT_FROM_MEMBER(struct steps, call, (uintptr_t)call);
 }
 
 void cluster_members(const struct call *call, struct replica_status *ret_status)

@@ -28,7 +28,7 @@ static void stream_close(struct grpc_call *call)
 
 /* ---- Answers ---- */
 
-static bool has_room(const struct watches *watches)
+static bool has_room(struct watches *watches)
 {
     return grpc_has_room(((const struct stream *)watches)->call);
 }

@@ -50,7 +50,7 @@ static void stream_fail(struct stream *stream, enum etcd_error error)
     stream_end(stream, etcd_error_code(error), etcd_error_text(error));
 }
 
-static bool watch_has_room(const struct watches *watches)
+static bool watch_has_room(struct watches *watches)
 {
     return websocket_has_room(STREAM_OF(watches)->socket);
 }

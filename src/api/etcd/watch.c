@@ -28,9 +28,9 @@ struct stream {
     struct page_text *events; /* In it */
 };
 
-static struct stream *of_watches(const struct watches *watches)
+static struct stream *of_watches(struct watches *watches)
 {
-    return (struct stream *)(void *)((char *)(uintptr_t)watches - offsetof(struct stream, watches));
+    return H2O_STRUCT_FROM_MEMBER(struct stream, watches, watches);
 }
 
 static void events_release(struct stream *stream)
@@ -41,7 +41,7 @@ static void events_release(struct stream *stream)
 
 /* ---- Messages ---- */
 
-static bool has_room(const struct watches *watches)
+static bool has_room(struct watches *watches)
 {
     const struct stream *stream = of_watches(watches);
 

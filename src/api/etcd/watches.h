@@ -36,7 +36,7 @@ struct watches;
 struct watches_form {
     const struct watch_events_form *events;
     /* Whether the client has taken enough of what was sent before. */
-    bool (*has_room)(const struct watches *watches);
+    bool (*has_room)(struct watches *watches);
     /* False: the stream has ended. */
     bool (*send)(struct watches *watches, const struct etcd_watch_answer *answer);
     /* Ends the stream. */
