@@ -17,7 +17,8 @@ def node() -> Any:
 
 class Naming(unittest.TestCase):
     def test_heartbeats_and_maintenance_decide_on_health(self) -> None:
-        self.assertTrue(node().agent.service.register("web", "w1", port=80, tags=["v1"], check=consul.Check.ttl("1h")))
+        ttl = consul.Check.ttl("1h")
+        self.assertTrue(node().agent.service.register("web", "w1", port=80, tags=["v1"], check=ttl))
         index, found = node().health.service("web", passing=True)
         self.assertEqual(found, [])
         self.assertTrue(node().agent.check.ttl_pass("service:w1", notes="fine"))

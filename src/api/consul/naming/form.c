@@ -202,8 +202,9 @@ uint64_t form_duration_ms(struct form *form, json_t *object, const char *name)
     const json_t *value = member_find(object, name);
     uint64_t ms = 0;
     if (json_is_number(value)) {
-        const double number = json_number_value(value) / 1e6;
-        ms = number <= 0 ? 0 : number < 1 ? 1 : number < 1e18 ? (uint64_t)number : UINT64_MAX;
+        if (!consul_duration_of_ns(json_number_value(value), &ms)) {
+            form_fail(form, 400, "Request decode failed: %s is too long a time", name);
+        }
     } else {
         const char *text = form_text(form, object, name, "0");
         if (!consul_duration_read(text, &ms)) {
