@@ -113,6 +113,18 @@ static void progress_comes_after_all_events(void **state)
     assert_int_equal(stream.revision, last);
 }
 
+static void progress_waits_until_a_future_start_is_next(void **state)
+{
+    const uint64_t start = change("PUT", "/key/a", "1") + 4;
+
+    WATCH(.key = "a", .start = start);
+    watch_stream_progress(&stream);
+    EXPECT("0: created");
+    WAIT_UNTIL(change("PUT", "/key/a", "early") == start - 1);
+    EXPECT("-1:");
+    assert_int_equal(stream.revision, start - 1);
+}
+
 static void a_watch_begins_between_the_compaction_and_the_future(void **state)
 {
     const uint64_t first = change("PUT", "/key/a", "1");
@@ -131,6 +143,8 @@ static void a_watch_begins_between_the_compaction_and_the_future(void **state)
     change("PUT", "/key/b", "early");
     change("PUT", "/key/b", "in time");
     EXPECT("2: b=in time");
+    WATCH(.key = "a", .start = (uint64_t)-1);
+    EXPECT("-1: created canceled (etcdserver: mvcc: required revision has been compacted)");
 }
 
 static void a_large_revision_comes_in_fragments_or_whole(void **state)
@@ -296,13 +310,17 @@ static void a_quiet_watch_hears_of_progress_and_of_the_stop(void **state)
     const uint64_t revision = change("PUT", "/key/other", "1");
     stream = (struct watch_stream){.fd = websocket_client_open(address, "/v3/watch", "")};
     WATCH(.key = "a");
-    WATCH(.key = "a", .start = revision, .progress_notify = true);
+    WATCH(.key = "a", .id = 9, .start = revision + 100, .progress_notify = true);
+    WATCH(.key = "a", .start = revision + 1, .progress_notify = true);
     EXPECT("0: created");
+    EXPECT("9: created");
     EXPECT("1: created");
     EXPECT("1:");
     assert_int_equal(stream.revision, revision);
     watch_stream_cancel(&stream, 1);
-    WAIT_UNTIL(strcmp(watch_stream_next(&stream), "1: canceled") == 0);
+    const char *next = "";
+    WAIT_UNTIL(strcmp(next = watch_stream_next(&stream), "1:") != 0);
+    assert_string_equal(next, "1: canceled");
     cluster_stop(cluster);
     expect_frame(stream.fd, FRAME_TEXT, "etcdserver: server stopped");
     expect_frame(stream.fd, FRAME_CLOSE, "");
@@ -364,6 +382,7 @@ int main(void)
         BOTH(watches_share_a_stream_and_end_one_by_one),
         BOTH(events_keep_the_order_of_their_operations),
         BOTH(progress_comes_after_all_events),
+        TEST(progress_waits_until_a_future_start_is_next, by_grpc),
         BOTH(a_watch_begins_between_the_compaction_and_the_future),
         BOTH(a_large_revision_comes_in_fragments_or_whole),
         BOTH(a_slow_reader_misses_nothing),

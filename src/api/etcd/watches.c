@@ -402,7 +402,9 @@ void watches_create(struct watches *watches, const struct etcd_watch_create *cre
         watch != NULL && watches->n_refused < REFUSED_MAX &&
         span_make(&arena, create->key.n > 0 ? create->key : lowest, create->range_end, &span);
 
-    if (done && span.empty) {
+    if (done && create->start_revision < 0) {
+        watch_refuse(watches, watch, etcd_error_text(ETCD_COMPACTED));
+    } else if (done && span.empty) {
         watch_refuse(watches, watch, "mvcc: watcher range is empty");
     } else if (done && watch->id != 0 && watch_find(watches, watch->id) != NULL) {
         watch_refuse(watches, watch, "mvcc: duplicate watch ID provided on the WatchStream");
@@ -431,6 +433,24 @@ void watches_cancel(struct watches *watches, int64_t id)
 }
 
 /* ---- Progress ---- */
+
+/* A client that heard of this revision would resume the watch before its start. */
+static bool starts_later(const struct watch *watch, uint64_t revision)
+{
+    return watch->filter.start > revision + 1;
+}
+
+static bool any_starts_later(const struct watches *watches, uint64_t revision)
+{
+    for (size_t i = 0; i < watches->n_buckets; i++) {
+        for (const struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
+            if (starts_later(watch, revision)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
 
 /* Whether the client has got everything up to that revision. It may have got more. */
 static bool has_caught_up(struct watches *watches, uint64_t *revision)
@@ -470,7 +490,10 @@ static bool progress_look(void *owner, uint64_t revision)
         return false;
     }
     watches->catch_up = NULL;
-    watches->asks_again = false;
+    watches->asks_again = any_starts_later(watches, revision);
+    if (watches->asks_again) {
+        return true;
+    }
     if (asks_again) {
         watches_progress(watches);
     }
@@ -497,7 +520,8 @@ void watches_look(struct watches *watches, uint64_t now)
     }
     for (size_t i = 0; i < watches->n_buckets; i++) {
         for (struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
-            if (watch->progress_notify && now >= watch->sent_ms + quiet_ms_max) {
+            if (watch->progress_notify && now >= watch->sent_ms + quiet_ms_max &&
+                !starts_later(watch, subscriber_revision(&watch->subscriber))) {
                 watch->tells_progress = true;
                 turn_ask(watch);
             }

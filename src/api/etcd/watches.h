@@ -67,7 +67,8 @@ void watches_close(struct watches *watches);
 
 void watches_create(struct watches *watches, const struct etcd_watch_create *create);
 void watches_cancel(struct watches *watches, int64_t id);
-/* The answer comes when all watches have got what had been applied, and has the id -1. */
+/* The answer comes when all watches have got what had been applied, and has the id -1. It waits
+ * while a watch starts beyond the next revision. */
 void watches_progress(struct watches *watches);
 
 /* There is room again. */
