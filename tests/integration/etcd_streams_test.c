@@ -244,6 +244,22 @@ static void thousands_of_renewals_are_all_answered(void **state)
     assert_int_equal(grpc_client_wait(call).code, 0);
 }
 
+static void a_lease_outlasts_an_election(void **state)
+{
+    struct http_answer answer;
+
+    http_run(&(struct http_request){.method = "POST",
+                                    .address = address,
+                                    .path = "/v3/lease/grant",
+                                    .body = "{\"ID\":61,\"TTL\":1}"},
+             &answer);
+    assert_non_null(strstr(answer.body, "\"TTL\":\"5\""));
+    http_free(&answer);
+    /* Its end would take a revision during another test. */
+    (void)http_status(
+        (struct http_request){.method = "DELETE", .address = address, .path = "/lease/61"});
+}
+
 /* ---- WebSocket ---- */
 
 static void a_websocket_renews_leases(void **state)
@@ -337,6 +353,7 @@ static int node_start(void **state)
     const char *const flags[] = {listen,
                                  watches,
                                  "--http-loops=1",
+                                 "--election-timeout=3s",
                                  "--buffers-bytes-max=10MiB",
                                  "--max-body-bytes=1MiB",
                                  "--http-allowed-origins=https://ui.example",
@@ -391,6 +408,7 @@ int main(void)
         BOTH(watches_beyond_the_limit_are_refused),
         TEST(thousands_of_renewals_are_all_answered, by_grpc),
         TEST(a_message_beyond_the_limit_ends_a_websocket, by_websocket),
+        cmocka_unit_test(a_lease_outlasts_an_election),
         cmocka_unit_test(a_websocket_renews_leases),
         cmocka_unit_test(only_allowed_pages_open_a_websocket),
         cmocka_unit_test(a_quiet_watch_hears_of_progress_and_of_the_stop),

@@ -17,13 +17,14 @@
 static _Atomic uint64_t compacted;
 
 void etcd_call_open(struct call *call, struct tiers *tiers, const struct replica *replica,
-                    size_t value_bytes_max)
+                    size_t value_bytes_max, uint32_t ttl_ms_min)
 {
     *call = (struct call){.arena = {.bytes_max = SIZE_MAX},
                           .work = {.bytes_max = WORK_BYTES_MAX},
                           .tiers = tiers,
                           .replica = replica,
-                          .value_bytes_max = value_bytes_max};
+                          .value_bytes_max = value_bytes_max,
+                          .ttl_ms_min = ttl_ms_min};
 }
 
 void etcd_call_close(struct call *call)

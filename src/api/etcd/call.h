@@ -30,6 +30,7 @@ struct call {
     struct tiers *tiers;
     const struct replica *replica;
     size_t value_bytes_max;
+    uint32_t ttl_ms_min; /* Of a new lease, so that it outlasts an election */
     enum step (*resume)(struct call *call);
     /* If set, it goes on after a STEP_DONE without an error: the work was a part of a larger one */
     enum step (*then)(struct call *call);
@@ -62,7 +63,7 @@ struct call {
 };
 
 void etcd_call_open(struct call *call, struct tiers *tiers, const struct replica *replica,
-                    size_t value_bytes_max);
+                    size_t value_bytes_max, uint32_t ttl_ms_min);
 void etcd_call_close(struct call *call);
 /* The last step. */
 enum step etcd_call_fail(struct call *call, enum etcd_error error);

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* In seconds, as etcd has them: the least is 1.5 election timeouts. */
+/* In seconds, as etcd has them. */
 #define TTL_MIN 2
 #define TTL_MAX INT64_C(9000000000)
 
@@ -53,12 +53,14 @@ static enum step granted(struct call *call)
 static enum step grant(struct call *call)
 {
     struct etcd_lease_answer *lease = &call->lease;
+    const int64_t least =
+        call->ttl_ms_min > TTL_MIN * 1000 ? (call->ttl_ms_min + 999) / 1000 : TTL_MIN;
 
     if (lease->ttl > TTL_MAX) {
         return etcd_call_fail(call, ETCD_LEASE_TTL_TOO_LARGE);
     }
-    if (lease->ttl < TTL_MIN) {
-        lease->ttl = TTL_MIN;
+    if (lease->ttl < least) {
+        lease->ttl = least;
     }
     while (lease->id == 0 && getrandom(&lease->id, sizeof(lease->id), 0) == sizeof(lease->id)) {
         lease->id >>= 1; /* Clients take it for a signed number */

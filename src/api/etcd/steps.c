@@ -9,8 +9,10 @@
 void steps_open(struct steps *steps, struct request *request, void (*done)(struct steps *steps))
 {
     const struct http_server_options *options = &request->loop->server->options;
+    const uint32_t ttl_ms_min = options->leaderless_ms_max / 2; /* 1.5 election timeouts */
 
-    etcd_call_open(&steps->call, options->tiers, options->replica, options->max_value_bytes);
+    etcd_call_open(&steps->call, options->tiers, options->replica, options->max_value_bytes,
+                   ttl_ms_min);
     steps->request = request;
     steps->loop = request->loop;
     steps->done = done;
