@@ -6,7 +6,8 @@
 #include <stddef.h>
 
 /* The result is shorter, and takes the place of the text. Both alphabets of RFC 4648 are understood,
- * with or without padding at the end. Returns false if the text is something else. */
+ * with or without padding at the end. Line breaks are skipped. Returns false if the text is
+ * something else. */
 bool base64_decode_in_place(char *text, size_t n, size_t *ret_n);
 
 #endif

@@ -47,6 +47,7 @@ static const struct call calls[] = {
     {"kv/range", "{'key': <a>, 'revision': @1}"},
     {"kv/range", "{'key': <a>, 'range_end': <z>, 'revision': @2}"},
     {"kv/range", "{'key': <a>, 'range_end': <z>, 'revision': @3, 'count_only': true}"},
+    {"kv/range", "{'key': 'Y\\r\\nQ==\\n'}"},
     {"none", "{}"},
     {"auth/authenticate", "{'name': 'x', 'password': 'y'}"},
     {"maintenance/alarm", "{}"},

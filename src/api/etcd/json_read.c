@@ -139,7 +139,7 @@ struct etcd_bytes json_read_bytes(struct json_reader *reader, const json_t *obje
                                   const char *name)
 {
     static const char alphabet[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_=";
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_=\r\n";
     const json_t *value = json_member(object, name);
     struct etcd_bytes bytes = {0};
 

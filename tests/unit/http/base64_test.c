@@ -32,6 +32,15 @@ static void both_alphabets_are_taken_with_and_without_padding(void **state)
     expect("--__", "\xfb\xef\xff");
 }
 
+static void line_breaks_are_skipped(void **state)
+{
+    (void)state;
+    expect("\n", "");
+    expect("YW\r\nJj\nYQ==\n", "abca");
+    expect("YQ=\n=", "a");
+    expect("YQ==\nYQ==", NULL);
+}
+
 static void other_text_is_refused_also_after_the_padding(void **state)
 {
     (void)state;
@@ -46,6 +55,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_alphabets_are_taken_with_and_without_padding),
+        cmocka_unit_test(line_breaks_are_skipped),
         cmocka_unit_test(other_text_is_refused_also_after_the_padding),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
