@@ -50,6 +50,11 @@ static const struct call calls[] = {
     {"kv/range", "{'key': 'Y\\r\\nQ==\\n'}"},
     {"none", "{}"},
     {"auth/authenticate", "{'name': 'x', 'password': 'y'}"},
+    {"auth/user/list", "{}"},
+    {"auth/role/list", "{}"},
+    {"auth/user/get", "{'name': 'x'}"},
+    {"auth/role/delete", "{'role': 'x'}"},
+    {"auth/enable", "{}"},
     {"maintenance/alarm", "{}"},
     {"maintenance/defragment", "{}"},
     {"kv/txn", "{'compare': [{'key': <a>, 'target': 'MOD', 'modRevision': @2}], 'success': ["

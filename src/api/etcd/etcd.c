@@ -189,7 +189,7 @@ static const struct route {
     {"maintenance/hashkv", NULL, json_hash_kv},
     {"maintenance/defragment", NULL, json_nothing},
     {"maintenance/transfer-leadership", &json_move_leader, NULL},
-    {"auth/authenticate", NULL, json_authenticate},
+    {"auth/*", NULL, json_auth},
     {"lock/lock", &json_lock, NULL},
     {"lock/unlock", &json_unlock, NULL},
     {"election/campaign", &json_campaign, NULL},
@@ -199,7 +199,6 @@ static const struct route {
     /* All others of these groups. */
     {"cluster/*", NULL, json_unimplemented},
     {"maintenance/*", NULL, json_unimplemented},
-    {"auth/*", NULL, json_unimplemented},
     {"election/*", NULL, json_unimplemented},
 };
 

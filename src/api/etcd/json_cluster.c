@@ -1,6 +1,7 @@
 /* See json_cluster.h. */
 #include "api/etcd/json_cluster.h"
 
+#include "api/etcd/auth.h"
 #include "api/etcd/cluster.h"
 #include "api/etcd/json_read.h"
 #include "http/respond.h"
@@ -190,9 +191,39 @@ void json_nothing(h2o_req_t *req, struct loop *loop)
     respond_json(req, loop, 200, "{}", 2);
 }
 
-void json_authenticate(h2o_req_t *req, struct loop *loop)
+static void header_answer(h2o_req_t *req, struct loop *loop)
 {
-    fail(req, loop, ETCD_AUTH_NOT_ENABLED);
+    struct cluster_state state;
+    struct text text = {0};
+
+    cluster_state(loop, &state);
+    json_write_header(&text, &state.header);
+    object_send(req, loop, &text);
+}
+
+#define AUTH_ANSWER(name, path, code, text) {"/auth/" path, text, code},
+
+void json_auth(h2o_req_t *req, struct loop *loop)
+{
+    static const struct {
+        const char *path, *text;
+        int code;
+    } answers[] = {AUTH_CALLS(AUTH_ANSWER)};
+    const size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+
+    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
+        const size_t n = strlen(answers[i].path);
+        if (length < n || memcmp(req->path.base + length - n, answers[i].path, n) != 0) {
+            continue;
+        }
+        if (answers[i].code == 0) {
+            header_answer(req, loop);
+        } else {
+            run_answer_error(req, loop, answers[i].code, answers[i].text, false);
+        }
+        return;
+    }
+    json_unimplemented(req, loop);
 }
 
 void json_unimplemented(h2o_req_t *req, struct loop *loop)

@@ -14,8 +14,8 @@ void json_hash(h2o_req_t *req, struct loop *loop);
 void json_hash_kv(h2o_req_t *req, struct loop *loop);
 /* For requests that have nothing to do here. */
 void json_nothing(h2o_req_t *req, struct loop *loop);
-/* There are no users. */
-void json_authenticate(h2o_req_t *req, struct loop *loop);
+/* All paths below auth/: see auth.h. */
+void json_auth(h2o_req_t *req, struct loop *loop);
 /* For what etcd has and TierKV has not. */
 void json_unimplemented(h2o_req_t *req, struct loop *loop);
 

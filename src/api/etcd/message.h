@@ -35,7 +35,6 @@
       "etcdserver: can only promote a learner member which is in sync with leader")                \
     X(ETCD_NOT_LEADER, 9, "etcdserver: not leader")                                                \
     X(ETCD_BAD_TRANSFEREE, 9, "etcdserver: bad leader transferee")                                 \
-    X(ETCD_AUTH_NOT_ENABLED, 9, "etcdserver: authentication is not enabled")                       \
     X(ETCD_NOT_ELECTED, 2, "election: not leader")                                                 \
     X(ETCD_NONE_ELECTED, 2, "election: no leader")                                                 \
     X(ETCD_NO_LEADER_KEY, 2, "\"leader\" field must be provided")                                  \
