@@ -221,7 +221,7 @@ static void a_large_change_reaches_many_streams(void **state)
 
 /* ---- Renewals ---- */
 
-static void thousands_of_renewals_are_all_answered(void **state)
+static void thousands_of_renewals_are_answered_in_order(void **state)
 {
     enum { RENEWALS = 6000 };
     static const char two[] = {0, 0, 0, 0, 2, 8, 41, 0, 0, 0, 0, 2, 8, 42};
@@ -237,6 +237,7 @@ static void thousands_of_renewals_are_all_answered(void **state)
     }
     grpc_client_send_raw(call, all, sizeof(all), true);
     for (; grpc_client_next(call, &answer.bytes, &answer.n); n++) {
+        assert_int_equal(protobuf_field(answer, 2, 0).number, 41 + n % 2);
         assert_int_equal(protobuf_field(answer, 3, 0).number,
                          protobuf_field(answer, 2, 0).number == 41 ? 600 : 0);
     }
@@ -273,8 +274,8 @@ static void a_websocket_renews_leases(void **state)
     websocket_client_send(fd, FRAME_TEXT_ENDS, "\"51\"}\n");
     expect_frame(fd, FRAME_PONG, "between");
     expect_frame(fd, FRAME_TEXT, "\"ID\":\"51\",\"TTL\":\"600\"}}");
-    websocket_client_send(fd, FRAME_TEXT, "{\"ID\":52}");
-    expect_frame(fd, FRAME_TEXT, "\"ID\":\"52\"}}");
+    websocket_client_send(fd, FRAME_TEXT, "{\"ID\":-52}");
+    expect_frame(fd, FRAME_TEXT, "\"ID\":\"-52\"}}");
     websocket_client_send(fd, FRAME_CLOSE, "");
     expect_frame(fd, FRAME_CLOSE, "");
     assert_true(wire_wait_closed(fd, WAIT_MS_MAX));
@@ -406,7 +407,7 @@ int main(void)
         BOTH(a_malformed_request_ends_its_stream),
         TEST(a_large_change_reaches_many_streams, by_grpc),
         BOTH(watches_beyond_the_limit_are_refused),
-        TEST(thousands_of_renewals_are_all_answered, by_grpc),
+        TEST(thousands_of_renewals_are_answered_in_order, by_grpc),
         TEST(a_message_beyond_the_limit_ends_a_websocket, by_websocket),
         cmocka_unit_test(a_lease_outlasts_an_election),
         cmocka_unit_test(a_websocket_renews_leases),

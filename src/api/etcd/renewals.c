@@ -15,6 +15,7 @@ struct renewal {
     struct steps steps; /* First */
     struct renewals *renewals;
     h2o_linklist_t link;
+    bool done; /* Its answer waits for those before it */
 };
 
 static void stream_end(struct renewals *renewals, enum etcd_error error)
@@ -34,6 +35,24 @@ static void renewal_free(struct renewal *renewal)
     free(renewal);
 }
 
+static void answers_send(struct renewals *renewals)
+{
+    for (h2o_linklist_t *link = renewals->running.next, *next; link != &renewals->running;
+         link = next) {
+        struct renewal *renewal = H2O_STRUCT_FROM_MEMBER(struct renewal, link, link);
+        if (!renewal->done) {
+            return;
+        }
+        if (!renewals->ended) {
+            const struct call *call = &renewal->steps.call;
+            const struct etcd_header header = steps_header(renewals->loop, call->revision);
+            renewals->form->send(renewals, &header, &call->lease);
+        }
+        next = link->next;
+        renewal_free(renewal);
+    }
+}
+
 static void renewed(struct steps *steps)
 {
     struct renewal *renewal = (struct renewal *)steps;
@@ -42,11 +61,9 @@ static void renewed(struct steps *steps)
     request_take(steps->request);
     if (steps->call.error != ETCD_OK) {
         stream_end(renewals, steps->call.error);
-    } else if (!renewals->ended) {
-        const struct etcd_header header = steps_header(steps->loop, steps->call.revision);
-        renewals->form->send(renewals, &header, &steps->call.lease);
     }
-    renewal_free(renewal);
+    renewal->done = true;
+    answers_send(renewals);
     renewals_go_on(renewals);
 }
 

@@ -1,7 +1,8 @@
 /* Renewals of leases on one stream of a client, whatever protocol it speaks. Runs on the loop's thread.
  *
  * A client may renew all its leases at once. A few hundred are worked on at a time, and the others wait as
- * mere ids. Answers leave as they come. The first failure ends the stream; clients then open another. */
+ * mere ids. Answers leave in the order of their requests. The first failure ends the stream; clients then
+ * open another. */
 #ifndef TIERKV_API_ETCD_RENEWALS_H
 #define TIERKV_API_ETCD_RENEWALS_H
 

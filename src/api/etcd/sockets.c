@@ -85,7 +85,7 @@ static void renewal_send(struct renewals *renewals, const struct etcd_header *he
 
     text_add_string(&text, "{\"result\":");
     json_write_header(&text, header);
-    json_write_number(&text, "ID", lease->id);
+    json_write_signed(&text, "ID", (int64_t)lease->id);
     json_write_number(&text, "TTL", (uint64_t)lease->ttl);
     text_add_string(&text, "}}");
     text_send(STREAM_OF(renewals), &text);
