@@ -274,6 +274,19 @@ static void field_add(h2o_req_t *req, const char *name, const char *value)
                           strlen(value));
 }
 
+/* A client that offers subprotocols fails unless one is chosen. Those of etcd offer "Bearer" and a token. */
+static void subprotocol_choose(h2o_req_t *req)
+{
+    const h2o_iovec_t offers = field_of(req, "sec-websocket-protocol");
+    char *rest;
+    const char *first =
+        strtok_r(h2o_strdup(&req->pool, offers.base, offers.len).base, ", \t", &rest);
+
+    if (first != NULL) {
+        field_add(req, "sec-websocket-protocol", first);
+    }
+}
+
 void websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_type *type)
 {
     static const char suffix[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"; /* RFC 6455 */
@@ -297,5 +310,6 @@ void websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_
     req->res.reason = "Switching Protocols";
     field_add(req, "upgrade", "websocket");
     field_add(req, "sec-websocket-accept", accept);
+    subprotocol_choose(req);
     h2o_http1_upgrade(req, NULL, 0, on_upgraded, (void *)(uintptr_t)type);
 }

@@ -265,8 +265,8 @@ static void a_lease_outlasts_an_election(void **state)
 
 static void a_websocket_renews_leases(void **state)
 {
-    const int fd =
-        websocket_client_open(cluster_address(cluster, 0), "/v3beta/lease/keepalive", "");
+    const int fd = websocket_client_open(cluster_address(cluster, 0), "/v3beta/lease/keepalive",
+                                         "Sec-WebSocket-Protocol: Bearer, x\r\n");
 
     change("POST", "/v3/lease/grant", "{\"ID\":51,\"TTL\":600}");
     websocket_client_send(fd, FRAME_TEXT_BEGINS, "{\"ID\":");

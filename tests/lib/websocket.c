@@ -40,6 +40,13 @@ int websocket_client_open(const char *address, const char *path, const char *fie
         return -status;
     }
     assert_non_null(strstr(head, ": s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n"));
+    const char *offer = strstr(fields, "Sec-WebSocket-Protocol:");
+    const char *choice = strcasestr(head, "Sec-WebSocket-Protocol:");
+    assert_int_equal(offer != NULL, choice != NULL);
+    if (offer != NULL && choice != NULL) { /* It must be the first one */
+        const size_t n = strcspn(offer, ",\r");
+        assert_true(strncasecmp(offer, choice, n) == 0 && choice[n] == '\r');
+    }
     return fd;
 }
 
