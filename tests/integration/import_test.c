@@ -59,6 +59,13 @@ static void expect(int status, const char *text, struct process_result result)
     process_result_free(&result);
 }
 
+static void expect_wrong_target(const char *target, const char *source)
+{
+    expect(
+        CLI_REFUSED, "-e must name the cluster's http-listen",
+        process_run_list(60000, TIERKV_PATH, "-e", target, "import", "--from-etcd", source, NULL));
+}
+
 static bool is_told(const char *text)
 {
     char *told = whole_file_read(output, NULL);
@@ -249,6 +256,28 @@ static long seconds_left(void)
     return seconds;
 }
 
+/* The cluster raises the TTL of this lease to 90 s. */
+static void a_lease_is_reused_only_with_its_own_ttl(void **state)
+{
+    char port[32], listen[64];
+    snprintf(port, sizeof(port), "127.0.0.1:%u", port_free());
+    snprintf(listen, sizeof(listen), "--etcd-listen=%s", port);
+    struct cluster *etcd = cluster;
+    cluster = cluster_start(1, (const char *const[]){"--election-timeout=60s", listen, NULL});
+    const char *source = cluster_address(etcd, 0), *own = cluster_address(cluster, 0);
+    assert_int_equal(post(source, "/v3/lease/grant", "{\"ID\":-5,\"TTL\":80}"), 200);
+    assert_int_equal(post(source, "/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":-5}"), 200);
+    assert_int_equal(post(own, "/v3/lease/grant", "{\"ID\":-5,\"TTL\":600}"), 200);
+    IMPORT(CLI_REFUSED, "with that id and 600 s", "--from-etcd", source);
+    assert_int_equal(post(own, "/v3/lease/revoke", "{\"ID\":-5}"), 200);
+    IMPORT(0, "1 keys set", "--from-etcd", source);
+    IMPORT(0, "0 keys set", "--from-etcd", source);
+    assert_true(is_equal(source));
+    expect_wrong_target(port, source);
+    cluster_stop(etcd);
+    cluster_stop(cluster);
+}
+
 static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
 {
     struct etcd etcd;
@@ -274,6 +303,7 @@ static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
     IMPORT(CLI_REFUSED, "has 525 bytes", "--from-etcd", etcd.address);
     IMPORT(0, "1 skipped", "--from-etcd", etcd.address, "--skip");
     IMPORT(CLI_REFUSED, "does not answer as Consul does", "--from-consul", etcd.address);
+    expect_wrong_target(etcd.address, etcd.address);
     etcd_remove(&etcd);
     cluster_stop(cluster);
 }
@@ -294,6 +324,7 @@ static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
     change("PUT", source, "/v1/kv/b%FF");
     change("PUT", source, "/v1/kv/c");
     IMPORT(0, "1 keys set", "--from-consul", source, "--prefix", "a ç/");
+    IMPORT(0, "1 were equal", "--from-consul", source, "--prefix", "/a ç/");
     assert_true(http_says(own, "/v1/kv/a?recurse", 200, "\"Flags\":18446744073709551615,"));
     IMPORT(CLI_REFUSED, "is not UTF-8", "--from-consul", source);
     IMPORT(0, "1 keys set, 0 deleted, 1 were equal, 1 skipped", "--from-consul", source, "--skip");
@@ -330,6 +361,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_cluster_equals_an_etcd_that_is_written_whatever_breaks,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_lease_is_reused_only_with_its_own_ttl, set_up, tear_down),
         cmocka_unit_test_setup_teardown(leases_are_kept_and_keys_that_are_too_long_are_named,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_cluster_follows_a_consul_but_not_into_emptiness, set_up,

@@ -253,6 +253,7 @@ static int token_read(struct consul *consul)
 int consul_open(const struct cli *cli, struct source **ret_source)
 {
     const char *prefix = cli->only != NULL ? cli->only : "";
+    prefix += strspn(prefix, "/"); /* No key begins so, and Consul's own command drops it, too */
     const struct fetch_options options = {.endpoints = cli->from_consul,
                                           .port = "8500",
                                           .authority = source_variable("CONSUL_CACERT"),

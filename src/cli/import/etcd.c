@@ -189,7 +189,7 @@ static enum source_status etcd_lease_ttl(struct source *source, uint64_t lease,
     char body[40];
     json_t *root = NULL;
     bool is_long;
-    snprintf(body, sizeof(body), "{\"ID\":\"%" PRIu64 "\"}", lease);
+    snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", (int64_t)lease);
     enum source_status status = etcd_ask(etcd, "kv/lease/timetolive", body, 0, &root, &is_long);
     if (status == SOURCE_OK) { /* What is left is -1 for a lease that is over */
         *ret_seconds = row_number(root, "grantedTTL");

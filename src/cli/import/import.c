@@ -13,6 +13,8 @@
 #include "cli/options.h"
 #include "cli/rows.h"
 
+#include "client/call.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,6 +52,20 @@ static bool source_again(struct copy *copy, enum source_status status)
     }
     patience_renew(&copy->patience);
     return false;
+}
+
+/* An exit code for a list of the cluster's keys that failed. TierKV's own errors all have a code. */
+static int list_report(const struct cli *cli, int error)
+{
+    const long status = tierkv_client_status(cli->client);
+    if ((status != 404 && status != 405) || cli->client->code[0] != '\0') {
+        return cli_report(cli, error);
+    }
+    fprintf(stderr,
+            "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
+            "the cluster's http-listen, not a port for etcd or Consul\n",
+            status);
+    return CLI_REFUSED;
 }
 
 /* An exit code or TARGET_ANEW. */
@@ -133,7 +149,7 @@ static int here_next(struct copy *copy, struct comparison *comparison)
         }
         if (!patience_helps(rows->status) ||
             !patience_wait(&copy->target.patience, tierkv_client_error_text(copy->cli->client))) {
-            return cli_report(copy->cli, rows->status);
+            return list_report(copy->cli, rows->status);
         }
     }
 }

@@ -3,6 +3,7 @@
 
 #include "cli/import/patience.h"
 #include "client/call.h"
+#include "client/row.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -53,26 +54,65 @@ static bool lease_add(struct leases *leases, size_t at, const struct lease *leas
     return true;
 }
 
-/* Only etcd's API lets clients choose the id. */
-static int lease_grant(struct tierkv_client *client, uint64_t id, uint64_t seconds)
+struct terms {
+    uint64_t id, seconds;
+};
+
+/* Calls etcd's API of the cluster, as only that takes negative ids. *terms become those of the answer.
+ * TIERKV_NOT_FOUND: it has no such lease. */
+static int lease_call(struct tierkv_client *client, struct call call, struct terms *terms)
 {
-    struct exchange_answer answer;
+    json_t *root = NULL;
     char body[80];
-    int n = snprintf(body, sizeof(body), "{\"ID\":\"%" PRIu64 "\",\"TTL\":\"%" PRIu64 "\"}", id,
-                     seconds);
-    int status = call_run(client,
-                          &(struct call){.method = "POST",
-                                         .target = "/v3/lease/grant",
-                                         .body = body,
-                                         .body_len = (size_t)n,
-                                         .content_type = "application/json",
-                                         .write = true,
-                                         .anywhere = true},
-                          &answer);
-    if (status == 0) {
-        exchange_answer_free(&answer);
+    call.method = "POST";
+    call.content_type = "application/json";
+    call.body = body;
+    call.body_len =
+        (size_t)snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\",\"TTL\":\"%" PRIu64 "\"}",
+                         (int64_t)terms->id, terms->seconds);
+    int error = call_write(client, &call, &root);
+    const json_t *answer = json_object_get(root, "result"); /* Of a stream */
+    answer = answer != NULL ? answer : root;
+    uint64_t granted = row_number(answer, "grantedTTL");
+    *terms = (struct terms){row_number(answer, "ID"),
+                            granted != 0 ? granted : row_number(answer, "TTL")};
+    json_decref(root);
+    if (error == 0 && terms->id == 0) {
+        return call_fail(client, TIERKV_UNAVAILABLE, "the answer names no lease");
     }
-    return status;
+    return error == 0 && (int64_t)terms->seconds <= 0 ? TIERKV_NOT_FOUND : error;
+}
+
+/* The id may be 0: any. The cluster may raise the time. */
+static int lease_grant(struct tierkv_client *client, struct terms *terms)
+{
+    return lease_call(
+        client, (struct call){.target = "/v3/lease/grant", .write = true, .anywhere = true}, terms);
+}
+
+static int lease_renew(struct tierkv_client *client, uint64_t id)
+{
+    return lease_call(client, (struct call){.target = "/v3/lease/keepalive"},
+                      &(struct terms){.id = id});
+}
+
+/* Renews the cluster's lease if an import of these terms may have made it. TIERKV_CHANGED: it has another
+ * time, *ret_seconds. TIERKV_NOT_FOUND: there is none. */
+static int lease_adopt(struct tierkv_client *client, struct terms terms, uint64_t *ret_seconds)
+{
+    struct terms found = {.id = terms.id}, trial = {.seconds = terms.seconds};
+    int error = lease_call(client, (struct call){.target = "/v3/lease/timetolive"}, &found);
+    if (error == 0 && found.seconds > terms.seconds) {
+        error = lease_grant(client, &trial); /* Only that tells how far times are raised */
+    }
+    if (error != 0) {
+        return error;
+    }
+    if (trial.id != 0) {
+        (void)tierkv_lease_end(client, trial.id); /* Or it ends by itself */
+    }
+    *ret_seconds = found.seconds;
+    return found.seconds == trial.seconds ? lease_renew(client, terms.id) : TIERKV_CHANGED;
 }
 
 enum source_status leases_take(struct leases *leases, struct tierkv_client *client,
@@ -89,10 +129,19 @@ enum source_status leases_take(struct leases *leases, struct tierkv_client *clie
     if (status != SOURCE_OK || seconds == 0) {
         return status;
     }
-    int error = tierkv_lease_renew(client, id);
+    struct terms terms = {id, seconds};
+    uint64_t found_seconds = 0;
+    int error = lease_adopt(client, terms, &found_seconds);
+    if (error == TIERKV_CHANGED) {
+        return source_fail(
+            source, SOURCE_REFUSED,
+            "the lease %" PRId64 " has a TTL of %" PRIu64 " s in %s, but the cluster has a lease "
+            "with that id and %" PRIu64 " s: end one of them, or name a --prefix without its keys",
+            (int64_t)id, seconds, source->type->name, found_seconds);
+    }
     bool is_new = error == TIERKV_NOT_FOUND;
     *ret_finding = is_new ? LEASE_NEW : LEASE_KEPT;
-    error = is_new ? lease_grant(client, id, seconds) : error;
+    error = is_new ? lease_grant(client, &terms) : error;
     if (error != 0) {
         return cluster_fail(source, client, error);
     }
@@ -118,8 +167,7 @@ enum source_status leases_renew(struct leases *leases, struct tierkv_client *cli
         uint64_t seconds = 1;
         if (status == SOURCE_OK && now_ms >= lease.due_ms) {
             status = source_lease_ttl(source, lease.id, &seconds);
-            int error =
-                status == SOURCE_OK && seconds > 0 ? tierkv_lease_renew(client, lease.id) : 0;
+            int error = status == SOURCE_OK && seconds > 0 ? lease_renew(client, lease.id) : 0;
             if (status == SOURCE_OK && error == 0) {
                 lease.due_ms = now_ms + lease.ttl_ms / RENEWALS;
             } else if (error == TIERKV_NOT_FOUND) {

@@ -74,11 +74,13 @@ static int operations_send(struct target *target, const struct tierkv_operation 
                            size_t n)
 {
     struct tierkv_client *client = target->cli->client;
+    /* Only a transaction takes a lease whose id is negative in etcd. */
+    bool alone =
+        n == 1 && operations->change == TIERKV_CHANGE_PUT && operations->lease <= INT64_MAX;
     uint64_t revision;
     for (;;) {
-        int status = n == 1 && operations->change == TIERKV_CHANGE_PUT
-                         ? changes_put_alone(client, operations, &revision)
-                         : tierkv_txn(client, NULL, 0, operations, n, &revision);
+        int status = alone ? changes_put_alone(client, operations, &revision)
+                           : tierkv_txn(client, NULL, 0, operations, n, &revision);
         if (!patience_helps(status)) {
             patience_renew(&target->patience);
             return status;
