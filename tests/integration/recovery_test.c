@@ -1,5 +1,6 @@
 /* --force-new-cluster with real processes: the setting stays where an operator has put it. */
 #include "lib/cluster.h"
+#include "lib/consul.h"
 #include "lib/http.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
@@ -90,6 +91,16 @@ static void who_knows_a_revision_that_is_lost_learns_it(void **state)
     assert_true(http_says(cluster_address(cluster, 1), path, 410, "\"compacted\""));
     snprintf(path, sizeof(path), "/watch?prefix=&after=%" PRIu64 "&wait=10s", kept);
     assert_true(http_says(cluster_address(cluster, 1), path, 200, "\"key\":\"c\""));
+
+    snprintf(path, sizeof(path), "/key/a?after=%" PRIu64 "&wait=5m", last);
+    assert_true(http_says(cluster_address(cluster, 1), path, 200, "x"));
+    snprintf(path, sizeof(path), "/v1/kv/a?raw&index=%" PRIu64 "&wait=5m", last);
+    consul_cluster = cluster;
+    consul_node = 1;
+    uint64_t own = consul_expect("GET", path, NULL, 200, "x");
+    assert_int_equal(own, consul_number("a", "ModifyIndex"));
+    snprintf(path, sizeof(path), "/key/a?after=%" PRIu64 "&wait=50ms", own);
+    consul_expect("GET", path, NULL, 304, "");
     cluster_stop(cluster);
 }
 

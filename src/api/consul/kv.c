@@ -84,13 +84,14 @@ static void absent(struct request *request)
 static void present(struct request *request, const struct tiers_record *record)
 {
     const struct poll *poll = request->own;
-    uint64_t index = poll->options.index;
+    uint64_t index = poll->options.index, revision = tiers_record_meta(record)->mod_revision;
 
-    if (poll->is_last || index == 0 || tiers_record_meta(record)->mod_revision > index) {
+    if (poll->is_last || index == 0 || revision > index) {
         found(request, record);
     } else {
         tiers_record_release(record);
-        poll_wait(request, index > poll->applied ? index : poll->applied);
+        /* Any index but the key's own may be that of a write which a restore has lost. The history tells. */
+        poll_wait(request, index == revision && index < poll->applied ? poll->applied : index);
     }
 }
 

@@ -5,7 +5,8 @@
  *
  * No change is missed: the request notes the applied revision before it reads, and waits for what
  * comes after that. An absent key may have been deleted after the client's revision, which only the
- * history knows. So it then waits from the client's revision on. */
+ * history knows. So it then waits from the client's revision on. So it does for a key that is older
+ * than that revision: the client may have seen a write which a restore has lost. */
 #include "api/native/key_wait.h"
 
 #include "api/native/keys.h"
@@ -164,6 +165,8 @@ static void read_replied(struct request *request, int status, const struct tiers
         }
         if (wait->last) {
             not_modified(req, loop, wait);
+        } else if (revision < wait->after) {
+            key_watch(req, loop, wait, wait->after);
         } else {
             key_watch(req, loop, wait, wait->after > wait->applied ? wait->after : wait->applied);
         }
