@@ -86,7 +86,7 @@ static bool op_of_id(enum command_type type, const struct command_op *op)
 static bool guard_valid(const struct command_op *op)
 {
     return op->value_len == 0 && op->expires_ms == 0 && op->lease == 0 &&
-           (op->options & 15) <= COMMAND_LOCK_TOKEN && op->options >> 4 <= COMMAND_GREATER;
+           (op->options & 15) <= COMMAND_IS_DATA && op->options >> 4 <= COMMAND_GREATER;
 }
 
 static bool op_of_txn(const struct command_op *op)

@@ -128,6 +128,7 @@ enum command_field {
     COMMAND_KEY_LEASE,
     COMMAND_HOLDER,
     COMMAND_LOCK_TOKEN,
+    COMMAND_IS_DATA, /* 1: the key exists, and is no lock that ends with its holder */
 };
 enum command_comparison { COMMAND_EQUAL, COMMAND_NOT_EQUAL, COMMAND_LESS, COMMAND_GREATER };
 #define COMMAND_GUARD(field, comparison) ((uint8_t)((field) | (comparison) << 4))

@@ -23,6 +23,8 @@ static uint64_t field_of(const struct store_key *key, enum command_field field)
         return key->claims.holder;
     case COMMAND_LOCK_TOKEN:
         return key->claims.lock_token;
+    case COMMAND_IS_DATA:
+        return key->exists && (key->claims.holder == 0 || key->claims.holder != key->claims.lease);
     }
     return 0;
 }

@@ -36,6 +36,21 @@ static void one_session_at_a_time_holds_a_key(void **state)
     consul_expect("DELETE", "/v1/kv/lock", NULL, 200, "true");
 }
 
+static void a_native_lock_leaves_the_data_of_sessions_alone(void **state)
+{
+    const char *leader = cluster_address(consul_cluster, 0);
+    const struct http_request lock = {
+        .method = "POST", .address = leader, .path = "/lock/data", .body = "{}"};
+    char *session = consul_session_new("{}");
+
+    consul_expect_lock("data", "acquire", session, "1", "true");
+    assert_int_equal(http_status(lock), 409);
+    consul_expect_lock("data", "release", session, "2", "true");
+    assert_int_equal(http_status(lock), 409);
+    consul_expect_stored("data", "2");
+    consul_session_end(session);
+}
+
 static void a_session_is_shown_as_it_was_made(void **state)
 {
     char path[128], text[512];
@@ -228,6 +243,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_session_at_a_time_holds_a_key),
+        cmocka_unit_test(a_native_lock_leaves_the_data_of_sessions_alone),
         cmocka_unit_test(a_session_is_shown_as_it_was_made),
         cmocka_unit_test(an_ended_session_acquires_nothing),
         cmocka_unit_test(who_waits_for_sessions_sees_them_begin_and_end),

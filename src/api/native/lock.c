@@ -2,7 +2,8 @@
  *
  * Taking a lock: look whether the key holds data; make a lease, unless the client has one; write the
  * key with the lease as its holder; look up the token. If another lease holds the lock, the leader
- * lets the write wait (raft/locks.h). The key exists while somebody holds it.
+ * lets the write wait (raft/locks.h). The key exists while somebody holds it. A guard keeps
+ * the write from data that has come since the look.
  *
  * Failure: a lease that was made here is ended again. That also takes back the lock of a client that
  * has gone away. */
@@ -56,6 +57,22 @@ static void lease_give_up(struct request *request)
     }
 }
 
+/* A lock ends with its holder. A key that a session of Consul holds, or once held, does not. 0: data. */
+static uint64_t holder_of(const struct tiers_record *record)
+{
+    const struct tiers_claims *claims = tiers_record_claims(record);
+
+    return record->has_claims && claims->lease == claims->holder ? claims->holder : 0;
+}
+
+static void data_answer(struct request *request)
+{
+    struct loop *loop = request->loop;
+
+    respond_error(request_take(request), loop, 409, "no_lock",
+                  "the key holds data and is no lock; choose another name", OUTCOME_NOT_APPLIED);
+}
+
 /* Answers 409 with the holder's value, which helps to find out who it is. */
 static void locked_answer(struct request *request, const struct tiers_record *record)
 {
@@ -98,7 +115,9 @@ static void outcome_read(struct request *request, int status, const struct tiers
 {
     const struct taking *taking = request->own;
 
-    if (status == 0 && record->has_claims && tiers_record_claims(record)->holder == taking->lease) {
+    if (status == 0 && holder_of(record) == 0) {
+        data_answer(request);
+    } else if (status == 0 && holder_of(record) == taking->lease) {
         taken_answer(request, tiers_record_claims(record));
     } else {
         locked_answer(request, record);
@@ -125,14 +144,19 @@ static void locked(struct request *request, const struct replica_operation *oper
 static void lock_submit(struct request *request)
 {
     const struct taking *taking = request->own;
-    const struct command_op op = {.type = COMMAND_OP_LOCK,
-                                  .options = COMMAND_LOCK_ENDS,
-                                  .key = request->key,
-                                  .key_len = request->key_len,
-                                  .value = taking->value,
-                                  .value_len = taking->value_len,
-                                  .lease = taking->lease};
-    struct replica_operation *lock = replica_command_new(COMMAND_TXN, &op, 1);
+    const struct command_op ops[] = {{.type = COMMAND_OP_GUARD,
+                                      .options = COMMAND_GUARD(COMMAND_IS_DATA, COMMAND_EQUAL),
+                                      .key = request->key,
+                                      .key_len = request->key_len,
+                                      .flags = 0},
+                                     {.type = COMMAND_OP_LOCK,
+                                      .options = COMMAND_LOCK_ENDS,
+                                      .key = request->key,
+                                      .key_len = request->key_len,
+                                      .value = taking->value,
+                                      .value_len = taking->value_len,
+                                      .lease = taking->lease}};
+    struct replica_operation *lock = replica_command_new(COMMAND_TXN, ops, 2);
 
     if (lock != NULL) {
         lock->wait_ms = taking->wait_ms;
@@ -155,16 +179,13 @@ static void present_read(struct request *request, int status, const struct tiers
 {
     const struct taking *taking = request->own;
     struct loop *loop = request->loop;
-    bool is_data =
-        status == 0 && (!record->has_claims || tiers_record_claims(record)->lock_index == 0);
+    bool is_data = status == 0 && holder_of(record) == 0;
 
     if (status == 0) {
         tiers_record_release(record);
     }
     if (is_data) {
-        respond_error(request_take(request), loop, 409, "no_lock",
-                      "the key holds data and is no lock; choose another name",
-                      OUTCOME_NOT_APPLIED);
+        data_answer(request);
     } else if (status != 0 && status != TIERS_NOT_FOUND) {
         value_answer_error(request_take(request), loop, status);
     } else if (taking->is_made) {

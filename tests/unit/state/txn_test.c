@@ -421,7 +421,10 @@ static void a_lock_has_one_holder_and_a_growing_token(void **unused)
     assert_int_equal(apply(node, COMMAND_TXN, fenced, 2).status, 0);
     (void)apply_one(node, COMMAND_LEASE_END, lease_op(COMMAND_OP_DELETE, 1, 0));
     assert_int_equal(apply(node, COMMAND_TXN, fenced, 2).status, STATE_REFUSED);
+    struct command_op sparing[] = {guard("l", COMMAND_IS_DATA, 0), lock("l", 2, COMMAND_LOCK_ENDS)};
+    assert_int_equal(apply(node, COMMAND_TXN, sparing, 2).status, STATE_REFUSED);
     struct state_result result = apply_one(node, COMMAND_TXN, lock("l", 2, COMMAND_LOCK_ENDS));
+    assert_int_equal(apply(node, COMMAND_TXN, sparing, 2).status, 0);
     assert_int_equal(result.status, 0);
     assert_int_equal(claims_of(node, "l").lock_token, result.revision);
     assert_int_equal(claims_of(node, "l").lock_index, 2);
