@@ -1,5 +1,6 @@
 /* Consul's blocking queries. */
 #include "lib/consul.h"
+#include "lib/wait.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -76,6 +77,18 @@ static void a_node_that_stops_answers_who_waits(void **state)
     cluster_node_run(consul_cluster, consul_node);
 }
 
+static void a_node_that_cannot_catch_up_says_why(void **state)
+{
+    if (consul_node == 0) {
+        return; /* The only voter elects itself */
+    }
+    cluster_kill(consul_cluster);
+    cluster_node_start(consul_cluster, consul_node);
+    WAIT_UNTIL(http_says(consul_address(), "/v1/status/leader", 200, ""));
+    consul_expect("GET", "/v1/kv/stop/a?stale", NULL, 500, "No cluster leader");
+    consul_expect("GET", "/v1/health/service/a?stale", NULL, 500, "No cluster leader");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -83,6 +96,7 @@ int main(void)
         cmocka_unit_test(an_index_that_is_passed_is_answered_at_once),
         cmocka_unit_test(when_the_time_is_over_the_index_stays),
         cmocka_unit_test(a_node_that_stops_answers_who_waits),
+        cmocka_unit_test(a_node_that_cannot_catch_up_says_why),
     };
 
     return CONSUL_RUN(tests);

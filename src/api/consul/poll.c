@@ -148,6 +148,14 @@ static bool is_new_enough(const struct loop *loop, enum uri_level level)
                                         : false;
 }
 
+static bool knows_leader(const struct loop *loop)
+{
+    struct replica_status status;
+
+    replica_status(loop->server->options.replica, &status);
+    return status.leader_id != 0;
+}
+
 void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll)
 {
     struct request *request = request_new(req, loop);
@@ -158,6 +166,8 @@ void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll)
     request->own = poll;
     if (is_new_enough(loop, poll->options.level)) {
         poll_go(request);
+    } else if (poll->options.level == URI_LEVEL_STALE && !knows_leader(loop)) {
+        answer_text(request_take(request), loop, 500, "No cluster leader");
     } else {
         request_submit_consistent(request, confirmed);
     }
