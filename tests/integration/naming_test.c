@@ -104,6 +104,10 @@ static void refusals_name_their_cause_and_change_nothing(void **state)
     naming_put_gets(SERVICE "register", "{'Name':'web','Port':'1'}", 400, "an integer in Port");
     naming_put_gets(SERVICE "register", "{'Name':'web','Check':{'HTTP':'x'}}", 400,
                     "Use a TTL check");
+    naming_put_gets(SERVICE "register", "{'Name':'web','Chek':{}}", 400, "unknown field \"Chek\"");
+    naming_put_gets(CHECK "register", "{'Name':'c','TTL':'1s','Service':'web'}", 400,
+                    "unknown field \"Service\"");
+    naming_put_gets(SERVICE "register", "{'Name':'web','Checks':[{}]}", 400, "TTL must be > 0");
     naming_put_gets(SERVICE "register?dc=x", "{'Name':'web'}", 500, "No path to datacenter");
     snprintf(large, sizeof(large), "{'Name':'web','Tags':['%66000s']}", "");
     naming_put_gets(SERVICE "register", large, 413, "too large");

@@ -148,6 +148,20 @@ json_t *form_member(struct form *form, json_t *object, const char *name, json_ty
     return of_type(form, member_find(object, name), name, type);
 }
 
+void form_only(struct form *form, json_t *object, const char *const *names)
+{
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
+        const char *key = json_object_iter_key(at);
+        size_t i = 0;
+        while (names[i] != NULL && !is_named(key, names[i])) {
+            i++;
+        }
+        if (names[i] == NULL) {
+            form_fail(form, 400, "Request decode failed: json: unknown field \"%s\"", key);
+        }
+    }
+}
+
 json_t *form_element(struct form *form, const json_t *list, size_t i, const char *name,
                      json_type type)
 {

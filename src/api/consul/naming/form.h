@@ -1,7 +1,7 @@
 /* A request's body on its way to a command: reads JSON members as Consul does, and collects steps.
  *
- * Names match whatever their case and their underscores. Null counts as absent, and unknown members are
- * ignored. The first error stays, and later calls return empty values: the caller looks at `status` once,
+ * Names match whatever their case and their underscores. Null counts as absent.
+ * The first error stays, and later calls return empty values: the caller looks at `status` once,
  * at the end. Everything lives as long as the pool. No I/O. */
 #ifndef TIERKV_API_CONSUL_NAMING_FORM_H
 #define TIERKV_API_CONSUL_NAMING_FORM_H
@@ -32,6 +32,8 @@ const char *form_output(struct form *form, const char *text);
 json_t *form_parse(struct form *form, h2o_iovec_t body);
 /* NULL: absent. Another type is an error. */
 json_t *form_member(struct form *form, json_t *object, const char *name, json_type type);
+/* Any member with another name is an error. NULL ends the names. */
+void form_only(struct form *form, json_t *object, const char *const *names);
 /* An element of the list with that name. */
 json_t *form_element(struct form *form, const json_t *list, size_t i, const char *name,
                      json_type type);

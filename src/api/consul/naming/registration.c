@@ -15,6 +15,24 @@
 #define META_VALUE_MAX    512
 #define META_LETTERS      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
+/* What the agent of Consul 1.21 knows. A misspelt check would leave its service healthy for good. */
+/* clang-format off */
+static const char *const service_members[] = {
+    "Kind", "ID", "Name", "Tags", "Address", "TaggedAddresses", "Meta", "Port", "SocketPath",
+    "Check", "Checks", "Weights", "Token", "EnableTagOverride", "Locality", "Proxy", "Connect",
+    "Namespace", "Partition", NULL};
+static const char *const check_members[] = {
+    "ID", "CheckID", "Name", "ServiceID", "Token", "Status", "Notes", "TTL",
+    "DeregisterCriticalServiceAfter", "Interval", "Timeout", "Script", "Args", "ScriptArgs",
+    "Shell", "DockerContainerID", "HTTP", "Header", "Method", "Body", "DisableRedirects",
+    "H2PING", "H2PingUseTLS", "TCP", "TCPUseTLS", "UDP", "GRPC", "GRPCUseTLS", "OSService",
+    "AliasNode", "AliasService", "TLSServerName", "TLSSkipVerify", "ProxyHTTP", "ProxyGRPC",
+    "SuccessBeforePassing", "FailuresBeforeWarning", "FailuresBeforeCritical", "OutputMaxSize",
+    "Namespace", "Partition", NULL};
+static const char *const weight_members[] = {
+    "Passing", "Warning", NULL};
+/* clang-format on */
+
 /* ---- Parts ---- */
 
 static void meta_check(struct form *form, struct naming_texts meta)
@@ -115,7 +133,7 @@ static struct naming_item check_read(struct form *form, json_t *object, const ch
     return check;
 }
 
-/* Check and Checks together, without empty ones. */
+/* Check and Checks together, without an empty Check. */
 static size_t checks_find(struct form *form, json_t *body,
                           json_t *ret_checks[static NAMING_CHECKS_MAX])
 {
@@ -124,9 +142,10 @@ static size_t checks_find(struct form *form, json_t *body,
     for (size_t i = 0; i <= json_array_size(list); i++) {
         json_t *check = i == 0 ? form_member(form, body, "Check", JSON_OBJECT)
                                : form_element(form, list, i - 1, "Checks", JSON_OBJECT);
-        if (form_is_set(check) && n == NAMING_CHECKS_MAX) {
+        const bool counts = i == 0 ? form_is_set(check) : check != NULL;
+        if (counts && n == NAMING_CHECKS_MAX) {
             form_fail(form, 400, "A request has at most %d checks", NAMING_CHECKS_MAX);
-        } else if (form_is_set(check)) {
+        } else if (counts) {
             ret_checks[n++] = check;
         }
     }
@@ -150,6 +169,7 @@ static struct naming_item ttl_check_read(struct form *form, json_t *object, cons
     static const char *const active[] = {"HTTP",      "TCP",          "UDP",        "GRPC",
                                          "H2PING",    "Args",         "ScriptArgs", "Script",
                                          "AliasNode", "AliasService", "OSService"};
+    form_only(form, object, check_members);
     for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++) {
         if (form_has(object, active[i])) {
             form_fail(form, 400,
@@ -171,6 +191,8 @@ static struct naming_item ttl_check_read(struct form *form, json_t *object, cons
 void registration_of_service(struct form *form, json_t *body, const char *agent,
                              bool replaces_checks)
 {
+    form_only(form, body, service_members);
+    form_only(form, form_member(form, body, "Weights", JSON_OBJECT), weight_members);
     const char *name = form_text(form, body, "Name", "");
     if (*name == '\0') {
         form_fail(form, 400, "Missing service name");
