@@ -19,6 +19,11 @@ static struct naming_key by_session(const struct naming_item *item)
     return (struct naming_key){.texts = {item->node, item->id}, .session = item->lease};
 }
 
+static struct naming_key by_uuid(const struct naming_item *item)
+{
+    return (struct naming_key){.texts = {item->id, item->node}};
+}
+
 static struct naming_key by_name(const struct naming_item *item)
 {
     return (struct naming_key){.texts = {item->name, item->node, item->id}};
@@ -39,6 +44,7 @@ static const naming_key_of keys[NAMING_INDEXES] = {
     [NAMING_SERVICES] = by_id,
     [NAMING_CHECKS] = by_id,
     [NAMING_BONDS] = by_session,
+    [NAMING_NODES_BY_UUID] = by_uuid,
     [NAMING_SERVICES_BY_NAME] = by_name,
     [NAMING_CHECKS_BY_SERVICE] = by_service,
     [NAMING_BY_LEASE] = by_lease,
@@ -46,10 +52,12 @@ static const naming_key_of keys[NAMING_INDEXES] = {
 
 static bool index_has(enum naming_index index, const struct naming_item *item)
 {
-    return item != NULL && (index == item->kind ||
-                            (index == NAMING_SERVICES_BY_NAME && item->kind == NAMING_SERVICE) ||
-                            (index == NAMING_CHECKS_BY_SERVICE && item->kind == NAMING_CHECK) ||
-                            (index == NAMING_BY_LEASE && item->lease != 0));
+    return item != NULL &&
+           (index == item->kind ||
+            (index == NAMING_NODES_BY_UUID && item->kind == NAMING_NODE && *item->id != '\0') ||
+            (index == NAMING_SERVICES_BY_NAME && item->kind == NAMING_SERVICE) ||
+            (index == NAMING_CHECKS_BY_SERVICE && item->kind == NAMING_CHECK) ||
+            (index == NAMING_BY_LEASE && item->lease != 0));
 }
 
 struct naming_catalog naming_catalog_copy(const struct naming_catalog *catalog)

@@ -13,6 +13,7 @@ enum naming_index {
     NAMING_SERVICES,          /* Node, id */
     NAMING_CHECKS,            /* Node, id */
     NAMING_BONDS,             /* Node, id of the check, session */
+    NAMING_NODES_BY_UUID,     /* Id, node */
     NAMING_SERVICES_BY_NAME,  /* Name, node, id */
     NAMING_CHECKS_BY_SERVICE, /* Node, id of the service, id */
     NAMING_BY_LEASE,          /* Lease, node, id */

@@ -226,6 +226,17 @@ static enum naming_refusal bond_register(struct naming_draft *draft, const struc
 
 /* ---- Steps ---- */
 
+/* A node that had the UUID under another name goes, with all that is on it. */
+static void node_register(struct naming_draft *draft, const struct naming_item *before,
+                          const struct naming_item *node)
+{
+    const struct naming_item *former = draft_find(draft, NAMING_NODES_BY_UUID, node->id, NULL);
+    if (former != before) {
+        item_remove(draft, former);
+    }
+    item_set(draft, before, *node, 0);
+}
+
 static enum naming_refusal item_register(struct naming_draft *draft,
                                          const struct naming_item *before,
                                          const struct naming_item *item)
@@ -235,8 +246,9 @@ static enum naming_refusal item_register(struct naming_draft *draft,
     if (item->kind == NAMING_BOND) {
         refusal =
             session_has_ended(draft, item->lease) ? NAMING_INVALID : bond_register(draft, item);
-    } else if (item->kind != NAMING_NODE &&
-               draft_find(draft, NAMING_NODES, item->node, NULL) == NULL) {
+    } else if (item->kind == NAMING_NODE) {
+        node_register(draft, before, item);
+    } else if (draft_find(draft, NAMING_NODES, item->node, NULL) == NULL) {
         refusal = NAMING_NO_NODE;
     } else if (item->kind == NAMING_CHECK) {
         refusal = check_register(draft, before, item);

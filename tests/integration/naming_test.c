@@ -12,6 +12,8 @@
 #define HEALTH  "/v1/health/service/web"
 #define CATALOG "/v1/catalog/service/web"
 #define PASSING "'Check':{'TTL':'2m','Status':'passing'}"
+#define WITH_UUID                                                                                  \
+    "'ID':'11111111-2222-3333-4444-55555555555a','Address':'a','Service':{'Service':'web'}"
 
 static int catalog_clear(void **state)
 {
@@ -68,6 +70,17 @@ static void catalog_and_health_list_instances_in_the_same_order(void **state)
     EXPECT_PICK(CATALOG "?tag=x&tag=y+z", "ServiceID", "a");
     EXPECT_PICK(CATALOG "?node-meta=rack%3Ar:1", "ServiceID", "a");
     EXPECT_PICK("/v1/catalog/services", "", "{\"consul\":[],\"web\":[\"x\",\"y z\"]}");
+}
+
+static void a_node_with_a_new_name_replaces_the_one_with_its_id(void **state)
+{
+    naming_put("/v1/catalog/register", "{'Node':'old'," WITH_UUID "}");
+    naming_put("/v1/catalog/register", "{'Node':'far'," WITH_UUID ",'Check':{'Name':'c'}}");
+    naming_put("/v1/catalog/register", "{'Node':'far'," WITH_UUID "}");
+    EXPECT_PICK(HEALTH, "Node.Node", "far");
+    EXPECT_PICK(HEALTH, "Checks.Name", "c");
+    naming_put_gets("/v1/catalog/register", "{'Node':'far','ID':'1','Address':'a'}", 500,
+                    "Bad node ID");
 }
 
 static void empty_lists_are_not_null_and_have_an_index(void **state)
@@ -274,6 +287,7 @@ int main(void)
         CLEARED(members_of_a_body_may_have_any_case),
         CLEARED(the_address_of_the_client_is_its_agent),
         CLEARED(catalog_and_health_list_instances_in_the_same_order),
+        CLEARED(a_node_with_a_new_name_replaces_the_one_with_its_id),
         CLEARED(empty_lists_are_not_null_and_have_an_index),
         CLEARED(registering_again_keeps_status_index_and_maintenance),
         CLEARED(refusals_name_their_cause_and_change_nothing),

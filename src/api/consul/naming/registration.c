@@ -3,6 +3,7 @@
 
 #include "api/consul/naming/render.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 #include <xxhash.h>
@@ -271,6 +272,20 @@ static const char *node_name_read(struct form *form, json_t *body)
     return name;
 }
 
+static const char *node_id_read(struct form *form, json_t *body)
+{
+    static const char pattern[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    const char *id = form_text(form, body, "ID", "");
+    bool fits = true;
+    for (size_t i = 0; i < sizeof(pattern) && fits; i++) {
+        fits = pattern[i] == 'x' ? isxdigit((unsigned char)id[i]) != 0 : id[i] == pattern[i];
+    }
+    if (!fits && *id != '\0') {
+        form_fail(form, 500, "Bad node ID: \"%.64s\" is no UUID", id);
+    }
+    return id;
+}
+
 /* Nobody runs such a check, as in Consul: it has the status that its last registration gave it. */
 static void catalog_check_add(struct form *form, json_t *object, const char *node)
 {
@@ -290,7 +305,7 @@ void registration_in_catalog(struct form *form, json_t *body)
 {
     const struct naming_item node = {.kind = NAMING_NODE,
                                      .node = node_name_read(form, body),
-                                     .id = form_text(form, body, "ID", ""),
+                                     .id = node_id_read(form, body),
                                      .address = address_read(form, body),
                                      .details = form_json(form, body, "TaggedAddresses"),
                                      .meta = form_pairs(form, body, "NodeMeta")};
