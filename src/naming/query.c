@@ -73,6 +73,14 @@ static bool worst_note(void *context, const struct naming_match *match)
     return *worst != NAMING_CRITICAL;
 }
 
+enum naming_status naming_worst(const struct naming_catalog *catalog,
+                                const struct naming_match *instance)
+{
+    enum naming_status worst = NAMING_PASSING;
+    naming_select_checks(catalog, instance, worst_note, &worst);
+    return worst;
+}
+
 static struct naming_match match_of(const struct naming_catalog *catalog,
                                     const struct naming_item *item)
 {
@@ -109,7 +117,7 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
     for (const struct naming_item *item; goes_on && (item = naming_next(&cursor)) != NULL;) {
         struct naming_match match = match_of(catalog, item);
         if (query->subject == NAMING_OF_HEALTH) {
-            naming_select_checks(catalog, &match, worst_note, &match.status);
+            match.status = naming_worst(catalog, &match);
         }
         if (is_wanted(query, &match)) {
             goes_on = query->subject == NAMING_OF_SERVICE_CHECKS

@@ -20,8 +20,8 @@ struct naming_query {
     enum naming_subject subject;
     const char *name; /* Of the one service or node; else empty */
     /* Conditions; zeros ask for everything */
-    const char *id;                /* Of an instance on the one node */
-    struct naming_texts tags;      /* An instance has all of them */
+    const char *id;           /* Of an instance on the one node, or the node of the one service */
+    struct naming_texts tags; /* An instance has all of them */
     struct naming_texts node_meta; /* Its node has all these pairs */
     unsigned unwanted;             /* A bit for each status that is left out */
 };
@@ -40,6 +40,9 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
 /* The checks that count for an instance: those of its node, then its own. */
 void naming_select_checks(const struct naming_catalog *catalog, const struct naming_match *instance,
                           naming_visit visit, void *context);
+/* The worst status of these checks. */
+enum naming_status naming_worst(const struct naming_catalog *catalog,
+                                const struct naming_match *instance);
 /* A hash that changes when an item of the answer changes, comes or goes. */
 uint64_t naming_fingerprint(const struct naming_catalog *catalog, const struct naming_query *query);
 

@@ -11,6 +11,7 @@
 #define CHECK   "/v1/agent/check/"
 #define HEALTH  "/v1/health/service/web"
 #define CATALOG "/v1/catalog/service/web"
+#define VERDICT "/v1/agent/health/service/"
 #define PASSING "'Check':{'TTL':'2m','Status':'passing'}"
 #define WITH_UUID                                                                                  \
     "'ID':'11111111-2222-3333-4444-55555555555a','Address':'a','Service':{'Service':'web'}"
@@ -81,6 +82,23 @@ static void a_node_with_a_new_name_replaces_the_one_with_its_id(void **state)
     EXPECT_PICK(HEALTH, "Checks.Name", "c");
     naming_put_gets("/v1/catalog/register", "{'Node':'far','ID':'1','Address':'a'}", 500,
                     "Bad node ID");
+}
+
+static void the_worst_own_instance_gives_the_status_of_http(void **state)
+{
+    naming_register("{'Name':'web','ID':'a'," PASSING "}");
+    naming_register("{'Name':'web','ID':'b'," PASSING "}");
+    EXPECT_PICK(VERDICT "name/web", "AggregatedStatus", "passing passing");
+    naming_put(CHECK "warn/service:b", "");
+    EXPECT_PICK(VERDICT "name/web?format=text", "", "429 warning");
+    EXPECT_PICK(VERDICT "id/a", "Checks.CheckID", "service:a");
+    naming_put(CHECK "fail/service:a", "");
+    EXPECT_PICK(VERDICT "name/web?format=text", "", "503 critical");
+    naming_put("/v1/agent/maintenance?enable=true", "");
+    EXPECT_PICK(VERDICT "id/b?format=text", "", "503 maintenance");
+    naming_client = "127.0.0.2";
+    EXPECT_PICK(VERDICT "name/web", "", "404 []");
+    assert_memory_equal(naming_pick(VERDICT "id/a", ""), "404 No such", 11);
 }
 
 static void empty_lists_are_not_null_and_have_an_index(void **state)
@@ -288,6 +306,7 @@ int main(void)
         CLEARED(the_address_of_the_client_is_its_agent),
         CLEARED(catalog_and_health_list_instances_in_the_same_order),
         CLEARED(a_node_with_a_new_name_replaces_the_one_with_its_id),
+        CLEARED(the_worst_own_instance_gives_the_status_of_http),
         CLEARED(empty_lists_are_not_null_and_have_an_index),
         CLEARED(registering_again_keeps_status_index_and_maintenance),
         CLEARED(refusals_name_their_cause_and_change_nothing),

@@ -138,6 +138,11 @@ static void json_indent(struct text *json)
 
 void answer_json(h2o_req_t *req, struct loop *loop, struct text *json)
 {
+    answer_json_status(req, loop, 200, json);
+}
+
+void answer_json_status(h2o_req_t *req, struct loop *loop, int status, struct text *json)
+{
     char **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), bytes_free);
 
     if (!json->failed && json->n <= PRETTY_BYTES_MAX && query_has(req, "pretty")) {
@@ -148,7 +153,7 @@ void answer_json(h2o_req_t *req, struct loop *loop, struct text *json)
         answer_text(req, loop, 500, "out of memory");
         return;
     }
-    respond_begin(req, loop, 200);
+    respond_begin(req, loop, status);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
     respond_body(req, json->bytes, json->n, is_head(req));

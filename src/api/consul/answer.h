@@ -21,6 +21,7 @@ void answer_bool(h2o_req_t *req, struct loop *loop, bool value);
 void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index);
 /* Sends 200 with a JSON text. Takes over its bytes. */
 void answer_json(h2o_req_t *req, struct loop *loop, struct text *json);
+void answer_json_status(h2o_req_t *req, struct loop *loop, int status, struct text *json);
 /* The same with a value of jansson, which is released. NULL stands for a lack of memory. */
 void answer_value(h2o_req_t *req, struct loop *loop, json_t *value);
 /* Whether there is room for another large answer. */

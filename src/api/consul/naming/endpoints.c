@@ -4,6 +4,7 @@
 #include "api/consul/answer.h"
 #include "api/consul/naming/reads.h"
 #include "api/consul/naming/registration.h"
+#include "api/consul/naming/verdict.h"
 #include "api/consul/naming/writes.h"
 #include "api/consul/query.h"
 #include "http/parameters.h"
@@ -40,6 +41,11 @@ static void agent_get(struct call *call)
                                        .name = naming_agent(call->req),
                                        .id = *call->argument != '\0' ? call->argument : NULL};
     naming_read(call->req, call->loop, query, call->route->shape);
+}
+
+static void verdict_get(struct call *call)
+{
+    naming_verdict(call->req, call->loop, call->argument, call->route->shape == RENDER_VERDICT);
 }
 
 static void state_get(struct call *call)
@@ -190,6 +196,9 @@ static const struct route routes[] = {
     {"GET", "/v1/health/checks/",         "service name", catalog_get, NAMING_OF_SERVICE_CHECKS, RENDER_CHECKS},
     {"GET", "/v1/health/node/",           "node name",    catalog_get, NAMING_OF_NODE_CHECKS,    RENDER_CHECKS},
     {"GET", "/v1/health/state/",          "check state",  state_get,   NAMING_OF_CHECKS,         RENDER_CHECKS},
+
+    {"GET", "/v1/agent/health/service/id/",   "service ID",   verdict_get, 0, RENDER_VERDICT},
+    {"GET", "/v1/agent/health/service/name/", "service name", verdict_get, 0, RENDER_VERDICTS},
 };
 /* clang-format on */
 

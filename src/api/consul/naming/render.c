@@ -22,6 +22,20 @@ bool render_status_read(const char *name, uint64_t *ret_status)
     return false;
 }
 
+static bool maintenance_note(void *context, const struct naming_match *match)
+{
+    bool *found = context;
+    *found = match->status == NAMING_CRITICAL && strcmp(match->check->type, "maintenance") == 0;
+    return !*found;
+}
+
+const char *render_verdict(const struct naming_catalog *catalog, const struct naming_match *match)
+{
+    bool in_maintenance = false;
+    naming_select_checks(catalog, match, maintenance_note, &in_maintenance);
+    return in_maintenance ? "maintenance" : statuses[naming_worst(catalog, match)];
+}
+
 struct page {
     struct text json;
     const struct naming_catalog *catalog;
@@ -191,11 +205,8 @@ static bool check_visit(void *context, const struct naming_match *match)
     return item_end(page, check);
 }
 
-static bool health_visit(void *context, const struct naming_match *match)
+static bool health_end(struct page *page, const struct naming_match *match)
 {
-    struct page *page = context;
-    element_begin(page, NULL);
-    node_write(page, "{\"Node\":", match->node);
     put(page, ",\"Service\":");
     service_begin(page, match->service, false);
     item_end(page, match->service);
@@ -203,6 +214,22 @@ static bool health_visit(void *context, const struct naming_match *match)
     naming_select_checks(page->catalog, match, check_visit, page);
     put(page, "]}");
     return has_room(page);
+}
+
+static bool health_visit(void *context, const struct naming_match *match)
+{
+    struct page *page = context;
+    element_begin(page, NULL);
+    node_write(page, "{\"Node\":", match->node);
+    return health_end(page, match);
+}
+
+static bool verdict_visit(void *context, const struct naming_match *match)
+{
+    struct page *page = context;
+    element_begin(page, NULL);
+    put_text(page, "{\"AggregatedStatus\":", render_verdict(page->catalog, match));
+    return health_end(page, match);
 }
 
 /* ---- Names with their tags ---- */
@@ -256,6 +283,8 @@ static const struct {
     [RENDER_CHECKS_BY_ID] = {"{", check_visit, "}"},
     [RENDER_SERVICES_BY_ID] = {"{", service_visit, "}"},
     [RENDER_SERVICE] = {"", service_visit, ""},
+    [RENDER_VERDICT] = {"", verdict_visit, ""},
+    [RENDER_VERDICTS] = {"[", verdict_visit, "]"},
 };
 
 struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,

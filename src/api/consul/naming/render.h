@@ -18,11 +18,15 @@ enum render_shape {
     RENDER_CHECKS_BY_ID,   /* {id:check} */
     RENDER_SERVICES_BY_ID, /* {id:service} */
     RENDER_SERVICE,        /* service with its ContentHash, or nothing */
+    RENDER_VERDICT,        /* {"AggregatedStatus":status,"Service":service,"Checks":[check]} */
+    RENDER_VERDICTS,       /* A list of those */
 };
 
 /* The caller frees the bytes. A text of more than RENDER_BYTES_MAX is not complete. */
 struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
                           enum render_shape shape, const char *datacenter);
+/* The name of the instance's worst status, or "maintenance". */
+const char *render_verdict(const struct naming_catalog *catalog, const struct naming_match *match);
 /* The enum naming_status with this name. False: there is none. */
 bool render_status_read(const char *name, uint64_t *ret_status);
 

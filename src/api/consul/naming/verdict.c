@@ -1,0 +1,94 @@
+/* See verdict.h. */
+#include "api/consul/naming/verdict.h"
+
+#include "api/consul/answer.h"
+#include "api/consul/naming/render.h"
+#include "api/consul/naming/writes.h"
+#include "api/consul/poll.h"
+#include "naming/registry.h"
+
+#include <stdlib.h>
+
+/* In the request's pool. */
+struct verdict {
+    struct poll poll; /* First */
+    const char *service;
+    bool is_id;
+    struct naming_catalog catalog; /* While the answer is made */
+    int status;                    /* Of HTTP, for the worst instance */
+    const char *text;              /* NULL: there is none */
+};
+
+static bool instance_judge(void *context, const struct naming_match *match)
+{
+    static const int statuses[] = {
+        [NAMING_PASSING] = 200, [NAMING_WARNING] = 429, [NAMING_CRITICAL] = 503};
+    struct verdict *verdict = context;
+    const int status = statuses[naming_worst(&verdict->catalog, match)];
+    if (verdict->text == NULL || status > verdict->status) {
+        verdict->status = status;
+        verdict->text = render_verdict(&verdict->catalog, match);
+    }
+    return true;
+}
+
+static bool wants_text(h2o_req_t *req)
+{
+    const h2o_iovec_t format = query_value(req, "format");
+    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT, -1);
+    const h2o_iovec_t *accept = at >= 0 ? &req->headers.entries[at].value : NULL;
+    return h2o_memis(format.base, format.len, H2O_STRLIT("text")) ||
+           (accept != NULL && h2o_strstr(accept->base, accept->len, H2O_STRLIT("text/plain")) == 0);
+}
+
+static void json_send(h2o_req_t *req, struct loop *loop, int status, struct text *json)
+{
+    if (json->n > RENDER_BYTES_MAX) {
+        free(json->bytes);
+        answer_too_large(req, loop);
+    } else if (!answer_has_room(loop, json->n)) {
+        free(json->bytes);
+        answer_busy(req, loop);
+    } else {
+        answer_json_status(req, loop, status, json);
+    }
+}
+
+static void verdict_read(struct request *request)
+{
+    struct verdict *verdict = request->own;
+    struct loop *loop = request->loop;
+    h2o_req_t *req = request_take(request);
+    const char *node = naming_agent(req);
+    const bool is_id = verdict->is_id;
+    const struct naming_query query = {.subject =
+                                           is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,
+                                       .name = is_id ? node : verdict->service,
+                                       .id = is_id ? verdict->service : node};
+    naming_registry_read(loop->server->options.naming, &verdict->catalog);
+    naming_select(&verdict->catalog, &query, instance_judge, verdict);
+    const bool is_text = wants_text(req) || (is_id && verdict->text == NULL);
+    struct text json = {0};
+    if (!is_text) {
+        json = render_answer(&verdict->catalog, &query, is_id ? RENDER_VERDICT : RENDER_VERDICTS,
+                             loop->server->options.datacenter);
+    }
+    naming_catalog_free(&verdict->catalog);
+    if (is_text) {
+        answer_text(req, loop, verdict->status,
+                    verdict->text != NULL ? verdict->text
+                                          : "No such service was registered from this address");
+    } else {
+        json_send(req, loop, verdict->status, &json);
+    }
+}
+
+void naming_verdict(h2o_req_t *req, struct loop *loop, const char *service, bool is_id)
+{
+    struct verdict *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
+    *verdict = (struct verdict){.poll = {.read = verdict_read, .reads_first = true},
+                                .service = service,
+                                .is_id = is_id,
+                                .status = 404};
+    poll_begin(req, loop, &verdict->poll);
+}
