@@ -21,6 +21,7 @@ struct dns_answer {
     char text[NS_MAXDNAME]; /* Of the question */
     struct dns_query query;
     struct dns_response response;
+    struct dns_hosts hosts;
     int rcode;
     unsigned aliases; /* Followed so far */
     size_t zone;      /* Offset of the name "consul" in the response, if the question is below it */
@@ -208,7 +209,7 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
     }
     if (type == ns_t_srv) {
         dns_add_servers(&answer->response, ns_s_an, answer->response.owner, ns_t_srv, instances,
-                        n_servers, answer->datacenter);
+                        n_servers, answer->datacenter, &answer->hosts);
         return;
     }
     if (type == ns_t_soa) {
@@ -216,7 +217,7 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
     }
     dns_add_servers(&answer->response, type == ns_t_soa ? ns_s_ns : ns_s_an, answer->zone, ns_t_ns,
                     instances, n_servers < NAME_SERVERS_MAX ? n_servers : NAME_SERVERS_MAX,
-                    answer->datacenter);
+                    answer->datacenter, &answer->hosts);
 }
 
 /* An alias must be alone: it counts only if no instance has an address of the right kind. */
@@ -272,6 +273,31 @@ static void lookup_answer(struct dns_answer *answer, const struct dns_names *nam
     }
 }
 
+/* Adds the address of a target that names a node, if there is room: a resolver can also ask for it. */
+static void host_describe(struct dns_answer *answer, const struct dns_names *names, size_t host)
+{
+    struct dns_response *response = &answer->response;
+    struct dns_instance found[DNS_INSTANCES_MAX];
+    if (ns_name_ntop(response->bytes + host, answer->text, sizeof(answer->text)) < 0) {
+        return;
+    }
+    const struct dns_question question =
+        dns_question_parse(answer->text, ns_t_a, answer->datacenter);
+    if (question.subject != DNS_SUBJECT_NODE ||
+        names->find(names->context, &question, found) <= 0) {
+        return;
+    }
+    found[0].address = "";
+    const struct dns_place place = dns_place_of(&found[0]);
+    const struct dns_response before = *response;
+    if (place.family != AF_UNSPEC) {
+        dns_add_address(response, ns_s_ar, host, &place);
+    }
+    if (response->fault != DNS_FAULT_NONE) {
+        *response = before;
+    }
+}
+
 size_t dns_answer(const struct dns_names *names, const uint8_t *query, size_t n, bool by_udp,
                   uint8_t *ret_response)
 {
@@ -281,6 +307,9 @@ size_t dns_answer(const struct dns_names *names, const uint8_t *query, size_t n,
     }
     while (needs_lookup(&answer)) {
         lookup_answer(&answer, names);
+    }
+    for (size_t i = 0; i < answer.hosts.n; i++) {
+        host_describe(&answer, names, answer.hosts.names[i]);
     }
     answer.response.truncated = answer.response.truncated && by_udp;
     return dns_response_end(&answer.response, &answer.query, answer.rcode);

@@ -156,7 +156,8 @@ static void target_describe(struct dns_response *response, size_t target,
 }
 
 void dns_add_servers(struct dns_response *response, ns_sect section, size_t owner, uint16_t type,
-                     const struct dns_instance *const *instances, size_t n, const char *datacenter)
+                     const struct dns_instance *const *instances, size_t n, const char *datacenter,
+                     struct dns_hosts *ret_hosts)
 {
     struct {
         const struct dns_instance *instance;
@@ -184,7 +185,11 @@ void dns_add_servers(struct dns_response *response, ns_sect section, size_t owne
             break;
         }
     }
+    ret_hosts->n = 0;
     for (size_t i = 0; i < n_targets; i++) {
         target_describe(response, targets[i].name, targets[i].instance);
+        if (dns_place_of(targets[i].instance).family == AF_UNSPEC) {
+            ret_hosts->names[ret_hosts->n++] = (uint16_t)targets[i].name;
+        }
     }
 }

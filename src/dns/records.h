@@ -26,10 +26,17 @@ void dns_add_metadata(struct dns_response *response, ns_sect section, size_t own
                       const struct dns_instance *node);
 void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, uint32_t serial);
 
+/* Targets that are the names of hosts, and so come without an address. */
+struct dns_hosts {
+    uint16_t names[DNS_INSTANCES_MAX]; /* Offsets in the response */
+    size_t n;
+};
+
 /* Adds a record of type SRV or NS for each instance, and behind them the addresses of all targets. If not
  * everything fits, the last instances are left out with their addresses, and the response counts as
  * truncated. */
 void dns_add_servers(struct dns_response *response, ns_sect section, size_t owner, uint16_t type,
-                     const struct dns_instance *const *instances, size_t n, const char *datacenter);
+                     const struct dns_instance *const *instances, size_t n, const char *datacenter,
+                     struct dns_hosts *ret_hosts);
 
 #endif

@@ -85,6 +85,8 @@ static void aliases_in_the_zone_are_followed(void **state)
                         "n6.node.consul AAAA 2001:db8::6\n");
     assert_string_equal(ask("alias.service.consul", ns_t_cname),
                         "NOERROR\nalias.service.consul CNAME n6.node.consul\n");
+    assert_non_null(strstr(ask("alias.service.consul", ns_t_srv),
+                           "additional: n6.node.consul AAAA 2001:db8::6\n"));
     /* The end of this one is the limit. */
     assert_non_null(strstr(ask("circle.service.consul", ns_t_a), "CNAME circle.service.consul"));
 }
