@@ -101,6 +101,11 @@ static void the_worst_own_instance_gives_the_status_of_http(void **state)
     assert_memory_equal(naming_pick(VERDICT "id/a", ""), "404 No such", 11);
 }
 
+static void an_agent_tells_whether_it_leads(void **state)
+{
+    EXPECT_PICK("/v1/agent/self", "Stats.consul.leader", consul_node == 0 ? "true" : "false");
+}
+
 static void empty_lists_are_not_null_and_have_an_index(void **state)
 {
     assert_true(consul_expect("GET", HEALTH "?index=-1", NULL, 200, "[]") > 0);
@@ -307,6 +312,7 @@ int main(void)
         CLEARED(catalog_and_health_list_instances_in_the_same_order),
         CLEARED(a_node_with_a_new_name_replaces_the_one_with_its_id),
         CLEARED(the_worst_own_instance_gives_the_status_of_http),
+        CLEARED(an_agent_tells_whether_it_leads),
         CLEARED(empty_lists_are_not_null_and_have_an_index),
         CLEARED(registering_again_keeps_status_index_and_maintenance),
         CLEARED(refusals_name_their_cause_and_change_nothing),

@@ -5,6 +5,8 @@
 #include "base/address.h"
 #include "naming/item.h"
 
+#include <inttypes.h>
+
 /* The version of Consul whose answers these are. Some clients compare it. */
 #define CONSUL_VERSION  "1.21.0"
 #define SESSION_TTL_MIN 1000000000 /* Nanoseconds */
@@ -71,6 +73,17 @@ void datacenters_endpoint(h2o_req_t *req, struct loop *loop)
     answer_value(req, loop, json_pack("[s]", loop->server->options.datacenter));
 }
 
+/* What `consul info` prints. All values must be texts. */
+static json_t *stats_json(const struct replica_status *status)
+{
+    return json_pack("{s:{s:s, s:s}, s:{s:o, s:o, s:o, s:o}}", "consul", "server", "true", "leader",
+                     status->leads ? "true" : "false", "raft", "term",
+                     json_sprintf("%" PRIu64, status->term), "commit_index",
+                     json_sprintf("%" PRIu64, status->commit_index), "applied_index",
+                     json_sprintf("%" PRIu64, status->applied_index), "last_log_index",
+                     json_sprintf("%" PRIu64, status->last_log_index));
+}
+
 void agent_self_endpoint(h2o_req_t *req, struct loop *loop)
 {
     const struct http_server_options *options = &loop->server->options;
@@ -85,7 +98,7 @@ void agent_self_endpoint(h2o_req_t *req, struct loop *loop)
                   "NodeName", options->name, "NodeID", id, "Server", 1, "Version", CONSUL_VERSION,
                   "Revision", "", "SessionTTLMin", SESSION_TTL_MIN);
     answer_value(req, loop,
-                 json_pack("{s:o, s:o, s:{}, s:{}}", "Config", config, "Member",
+                 json_pack("{s:o, s:o, s:o, s:{}}", "Config", config, "Member",
                            member_json(loop, options->name, raft_id, status.raft_address), "Stats",
-                           "Meta"));
+                           stats_json(&status), "Meta"));
 }
