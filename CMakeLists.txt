@@ -38,6 +38,8 @@ if(PROJECT_IS_TOP_LEVEL)
     -Wcast-qual -Wwrite-strings -Wvla -Wformat=2 -Wundef -Wimplicit-fallthrough)
 endif()
 add_compile_options(-fno-strict-aliasing -fno-omit-frame-pointer -fstack-protector-strong)
+# Nobody replaces our own functions at run time, so that the compiler may inline them.
+add_compile_options(-fno-semantic-interposition)
 add_compile_definitions(_GNU_SOURCE)
 # Assertions state invariants and stay on in release builds.
 foreach(type RELEASE RELWITHDEBINFO MINSIZEREL)
