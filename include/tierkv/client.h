@@ -344,9 +344,8 @@ struct tierkv_node {
     const char *name;
     const char *http_address;
     const char *raft_address;
-    const char *version;      /* NULL if not known */
-    uint64_t incarnation;     /* Random number of its data directory; 0 if not known */
-    const char *etcd_address; /* Where it serves gRPC, or NULL. It counts only with a version */
+    const char *version;  /* NULL if not known */
+    uint64_t incarnation; /* Random number of its data directory; 0 if not known */
 };
 
 /* POST /join: adds a node to the cluster. Returns when the node is a voter with these addresses. */

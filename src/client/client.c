@@ -2,6 +2,7 @@
 #include "tierkv/client.h"
 
 #include "client/call.h"
+#include "client/join.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -202,7 +203,7 @@ int tierkv_members(struct tierkv_client *client, char **ret_json)
 }
 
 /* NULL if a text is missing or not UTF-8. */
-static char *node_body(const struct tierkv_node *node)
+static char *node_body(const struct tierkv_node *node, const char *etcd_address)
 {
     json_t *root = json_pack("{s:s,s:s,s:s}", "id", node->name, "httpAddr", node->http_address,
                              "raftAddr", node->raft_address);
@@ -216,8 +217,8 @@ static char *node_body(const struct tierkv_node *node)
     if (root != NULL && node->version != NULL) {
         failed |= json_object_set_new(root, "version", json_string(node->version));
     }
-    if (root != NULL && node->etcd_address != NULL) {
-        failed |= json_object_set_new(root, "etcdAddr", json_string(node->etcd_address));
+    if (root != NULL && etcd_address != NULL) {
+        failed |= json_object_set_new(root, "etcdAddr", json_string(etcd_address));
     }
     char *body = root != NULL && !failed ? json_dumps(root, JSON_COMPACT) : NULL;
     json_decref(root);
@@ -257,9 +258,9 @@ const char *tierkv_client_change(const struct tierkv_client *client)
 }
 
 static int node_request(struct tierkv_client *client, const char *target,
-                        const struct tierkv_node *node)
+                        const struct tierkv_node *node, const char *etcd_address)
 {
-    char *body = node_body(node);
+    char *body = node_body(node, etcd_address);
     if (body == NULL) {
         return call_fail(client, TIERKV_INVALID, "an address or the name is missing or not UTF-8");
     }
@@ -268,16 +269,21 @@ static int node_request(struct tierkv_client *client, const char *target,
     return status;
 }
 
-int tierkv_join(struct tierkv_client *client, const struct tierkv_node *node)
+int client_join(struct tierkv_client *client, const struct tierkv_node *node,
+                const char *etcd_address, bool observer)
 {
     change_begin(client);
-    return node_request(client, "/join", node);
+    return node_request(client, observer ? "/observers" : "/join", node, etcd_address);
+}
+
+int tierkv_join(struct tierkv_client *client, const struct tierkv_node *node)
+{
+    return client_join(client, node, NULL, false);
 }
 
 int tierkv_observe(struct tierkv_client *client, const struct tierkv_node *node)
 {
-    change_begin(client);
-    return node_request(client, "/observers", node);
+    return client_join(client, node, NULL, true);
 }
 
 /* Names need no escaping: the server takes letters, digits, dots, dashes and underscores only. */
@@ -313,7 +319,7 @@ int tierkv_member_replace(struct tierkv_client *client, const char *name,
 {
     char target[128];
     int status = member_target(client, name, "/replace", force, target);
-    return status != 0 ? status : node_request(client, target, node);
+    return status != 0 ? status : node_request(client, target, node, NULL);
 }
 
 int tierkv_member_promote(struct tierkv_client *client, const char *name)

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "client/join.h"
 #include "node/standing.h"
 #include "node/survey.h"
 
@@ -120,8 +121,8 @@ static enum outcome joining_request(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
     /* Release 0.1 has no such path, and so does not make an observer a voter. */
-    const int error = options->observer ? tierkv_observe(joiner->client, &options->node)
-                                        : tierkv_join(joiner->client, &options->node);
+    const int error =
+        client_join(joiner->client, &options->node, options->etcd_address, options->observer);
     if (error == 0) {
         return OUTCOME_JOINED;
     }

@@ -17,6 +17,7 @@ struct joiner_options {
     /* Client addresses of running nodes, separated by commas. Empty: there is nobody to join. */
     const char *endpoints;
     struct tierkv_node node;
+    const char *etcd_address; /* Where the node serves gRPC, or NULL */
     /* The setting `join`, for messages: a part of `endpoints`. May be NULL. */
     const char *join;
     /* Join without a vote. A node that is a member keeps its role. */
