@@ -31,6 +31,9 @@
 /* About the largest value that lies in a leaf page. */
 #define LEAF_VALUE_MAX 2048
 
+/* The scan has read ahead for smaller values: see warm/read_ahead.h. */
+#define LARGE_VALUE_MIN (64u << 10)
+
 /* Repacking pays if the batch has lost at least this part (1 / REPACK_SHARE) of its bytes. */
 #define REPACK_SHARE 4
 
@@ -227,6 +230,9 @@ static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
         if (!candidate_is_cold(batch, candidate)) {
             remainder_add(batch, candidate);
             continue;
+        }
+        if (item->value_len >= LARGE_VALUE_MIN) {
+            warm_value_prefetch(item);
         }
         int error = cold_append(cold, TIERS_SPACE_USER, candidate->key, candidate->key_len,
                                 &item->meta, item->value, item->value_len, &candidate->location);

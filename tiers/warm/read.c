@@ -9,6 +9,7 @@
 
 #include "base/prefetch.h"
 #include "warm/item.h"
+#include "warm/read_ahead.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -26,6 +27,7 @@ struct warm_read {
     MDB_cursor *cursors[WARM_SPACES];
     bool cursor_fresh[WARM_SPACES]; /* Renewed for the current snapshot */
     const void *at[WARM_SPACES];    /* Last key from warm_next, in the map; NULL: none */
+    struct warm_ahead ahead;
     bool begun;
     uint64_t commits; /* That warm_read_refresh knows the snapshot to have */
 };
@@ -214,6 +216,9 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     if (error) {
         return error;
     }
+    if (read->at[space] == NULL) {
+        read->ahead = (struct warm_ahead){0};
+    }
     MDB_val key = warm_val(after, after_len);
     MDB_val data;
     int rc;
@@ -232,6 +237,7 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     if (rc != 0) {
         return warm_error(rc);
     }
+    warm_ahead_visit(&read->ahead, data.mv_data, read->warm->page_bytes);
     error = warm_item_decode(&key, &data, ret_item);
     if (error == 0) {
         *ret_key = key.mv_data;

@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define N_KEYS      4000
@@ -117,11 +118,35 @@ static void what_was_read_is_in_memory_and_what_was_dropped_is_not(void **state)
     free(residency);
 }
 
+/* Without reading ahead, each page of three keys would be a fault that waits for the disk. */
+static void a_scan_does_not_wait_for_each_page(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_read *read = NULL;
+    struct rusage before, after;
+    fill(f);
+    reopen(f);
+    forget(f);
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    getrusage(RUSAGE_THREAD, &before);
+    const void *key = NULL;
+    size_t key_len = 0;
+    for (unsigned i = 0; i < N_KEYS; i++) {
+        struct warm_item item;
+        assert_int_equal(warm_next(read, TIERS_SPACE_USER, key, key_len, &key, &key_len, &item), 0);
+    }
+    getrusage(RUSAGE_THREAD, &after);
+    assert_in_range(after.ru_majflt - before.ru_majflt, 0, N_KEYS / 10);
+    warm_read_close(read);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_was_read_is_in_memory_and_what_was_dropped_is_not,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_scan_does_not_wait_for_each_page, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
