@@ -94,6 +94,7 @@ static struct uring_op *queue_take(struct uring_threads *threads, struct uring_o
 
 static void *uring_worker_run(void *argument)
 {
+    pthread_setname_np(pthread_self(), "tiers disk");
     struct worker *worker = argument;
     struct uring_threads *threads = worker->threads;
     pthread_mutex_lock(&threads->mutex);

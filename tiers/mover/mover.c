@@ -173,6 +173,7 @@ static uint64_t longest_sleep_ms(struct mover *mover)
 
 static void *mover_run(void *argument)
 {
+    pthread_setname_np(pthread_self(), "tiers mover");
     struct mover *mover = argument;
     bool more = false;
     while (mover_requests_await(mover, more ? 0 : longest_sleep_ms(mover))) {

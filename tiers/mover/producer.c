@@ -11,6 +11,7 @@ void producer_init(struct producer *producer, producer_make make, void *context,
 
 static void *producer_run(void *argument)
 {
+    pthread_setname_np(pthread_self(), "tiers producer");
     struct producer *producer = argument;
     pthread_mutex_lock(&producer->mutex);
     for (;;) {

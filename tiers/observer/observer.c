@@ -222,6 +222,7 @@ static bool sleep_for(struct observer *observer, unsigned ms)
 
 static void *observer_run(void *argument)
 {
+    pthread_setname_np(pthread_self(), "tiers observer");
     struct observer *observer = argument;
 
     /* On Linux this changes the calling thread only. If it is refused, the priority stays the

@@ -135,6 +135,7 @@ static struct reader_job *job_take(struct reader_pool *pool)
 
 static void *pool_worker_run(void *argument)
 {
+    pthread_setname_np(pthread_self(), "tiers reader");
     struct worker *worker = argument;
     struct reader_pool *pool = worker->pool;
     pthread_mutex_lock(&pool->mutex);
