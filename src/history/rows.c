@@ -94,17 +94,25 @@ static bool has_key(const struct rows *rows, size_t i, const void *key, size_t k
     return row->key_len == key_len && memcmp(rows->keys + row->key, key, key_len) == 0;
 }
 
+#define STRIDE 64
+
+/* With a constant number of turns the compiler uses vector instructions. */
+static bool stride_has(const uint32_t hashes[static STRIDE], uint32_t hash)
+{
+    uint32_t equal = 0;
+    for (size_t i = 0; i < STRIDE; i++) {
+        equal += hashes[i] == hash;
+    }
+    return equal > 0;
+}
+
 size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n)
 {
-    enum { STRIDE = 64 }; /* Compared at once, by vector instructions */
     uint32_t hash = (uint32_t)filter_hash(key, key_len);
     while (n > 0) {
         size_t first = n > STRIDE ? n - STRIDE : 0;
-        unsigned equal = 0;
-        for (size_t i = first; i < n; i++) {
-            equal += rows->hashes[i] == hash;
-        }
-        for (size_t i = n; equal > 0 && i > first; i--) {
+        bool may_have = n < STRIDE || stride_has(rows->hashes + first, hash);
+        for (size_t i = n; may_have && i > first; i--) {
             if (rows->hashes[i - 1] == hash && has_key(rows, i - 1, key, key_len)) {
                 return i - 1;
             }
