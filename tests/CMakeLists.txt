@@ -7,6 +7,13 @@ include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include
 # For the tests' own code: most of them spend their time in the libraries, and compile four times as fast.
 set(test_code_options -O0 -g1)
 
+# Hundreds of programs are linked here, which gold does three times as fast.
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=gold TIERKV_HAS_GOLD)
+if(TIERKV_HAS_GOLD)
+  add_link_options(-fuse-ld=gold)
+endif()
+
 # Tests and stand-ins implement interfaces of which they need few parameters.
 add_compile_options(-Wno-unused-parameter)
 
@@ -56,6 +63,10 @@ set(libs_faults faultlib PkgConfig::TIERKV_LMDB)
 add_library(simulation_of_drivers OBJECT unit/raft/simulation.c sim/sim_network.c lib/log_disk/log_disk.c)
 target_link_libraries(simulation_of_drivers PUBLIC testlib ${libs_raft})
 target_link_options(simulation_of_drivers INTERFACE LINKER:--wrap=state_cluster_id)
+
+# The same holds for the fake replica behind the tests of the server.
+add_library(server_fixture OBJECT unit/http/fake_replica.c unit/http/raw_client.c)
+target_link_libraries(server_fixture PUBLIC testlib ${libs_http})
 
 set(points_stride 3)
 if(TIERKV_SANITIZE)
@@ -112,7 +123,7 @@ foreach(source ${unit_sources})
     target_sources(${program} PRIVATE unit/history/story.c)
   endif()
   if(module MATCHES "^(api|http)$")
-    target_sources(${program} PRIVATE unit/http/fake_replica.c unit/http/raw_client.c)
+    target_link_libraries(${program} PRIVATE server_fixture)
   endif()
   if(name STREQUAL "answer_fields_test")
     # It sees libh2o's connections, as src/http/answer_fields.c does.
