@@ -68,7 +68,7 @@ void waiter_error(const struct waiter *waiter, enum waiter_end end, const char *
 
 /* For a stream: sends these bytes as one part. They must stay until `proceed` of the generator. waiter_sent()
  * must be called there. */
-void waiter_send(struct waiter *waiter, h2o_iovec_t *bytes, size_t n);
+void waiter_send(struct waiter *waiter, h2o_iovec_t *parts, size_t n);
 void waiter_sent(struct waiter *waiter);
 
 /* ---- Called by the loop ---- */
