@@ -41,7 +41,7 @@ static void expect_changes(struct feed *feed, size_t port, uint64_t before, uint
     changes_release(changes);
 }
 
-static void every_port_gets_the_changes_in_the_order_of_the_history(void **state)
+static void every_port_gets_the_changes_in_the_order_of_their_operations(void **state)
 {
     struct feed *feed = feed_new(PORTS);
     /* The second revision changes "a" twice. */
@@ -55,7 +55,7 @@ static void every_port_gets_the_changes_in_the_order_of_the_history(void **state
         struct pollfd readable = {.fd = feed_fd(feed, port), .events = POLLIN};
         uint64_t lost;
         assert_int_equal(poll(&readable, 1, 0), 1);
-        expect_changes(feed, port, 4, 8, "b5 a6 b6 c6 a7 ");
+        expect_changes(feed, port, 4, 8, "b5 c6 b6 a6 a7 ");
         expect_changes(feed, port, 8, 12, "x12 ");
         assert_null(feed_take(feed, port, &lost));
         assert_int_equal(lost, 0);
@@ -113,7 +113,7 @@ static void a_port_that_takes_nothing_loses_changes_and_hears_of_it(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_port_gets_the_changes_in_the_order_of_the_history),
+        cmocka_unit_test(every_port_gets_the_changes_in_the_order_of_their_operations),
         cmocka_unit_test(after_a_pause_nobody_knows_what_came_before),
         cmocka_unit_test(a_port_that_takes_nothing_loses_changes_and_hears_of_it),
     };
