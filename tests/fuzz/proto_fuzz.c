@@ -43,6 +43,8 @@ static void delete_range_write(struct text *text, const struct etcd_delete_range
     proto_put_number(text, 3, delete_range->prev_kv);
 }
 
+static void txn_write(struct text *text, const struct etcd_txn *txn);
+
 static void ops_write(struct text *text, unsigned field, const struct etcd_ops *ops)
 {
     for (size_t i = 0; i < ops->n; i++) {
@@ -53,6 +55,8 @@ static void ops_write(struct text *text, unsigned field, const struct etcd_ops *
             range_write(text, &op->range);
         } else if (op->type == ETCD_PUT) {
             put_write(text, &op->put);
+        } else if (op->type == ETCD_TXN) {
+            txn_write(text, &op->txn);
         } else {
             delete_range_write(text, &op->delete_range);
         }
