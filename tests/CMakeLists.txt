@@ -93,8 +93,8 @@ endif()
 # Modules whose code several threads run.
 set(concurrent_modules api base dns http log naming raft tiers)
 # Tests among theirs that run one thread, at length.
-set(single_threaded_tests log_log_test tiers_cold_scan_test tiers_hot_table_test tiers_mover_copies_test
-                          tiers_mover_gather_test tiers_mover_mover_test
+set(single_threaded_tests http_json_text_test log_log_test tiers_cold_scan_test tiers_hot_table_test
+                          tiers_mover_copies_test tiers_mover_gather_test tiers_mover_mover_test
                           tiers_observer_cache_model_test tiers_observer_observer_test tiers_scan_test
                           tiers_warm_scrub_test)
 add_custom_target(concurrent_tests)
