@@ -103,7 +103,7 @@ add_test(NAME bench/server_random
 set_tests_properties(bench/server_random PROPERTIES LABELS bench TIMEOUT 1800)
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.
-foreach(part hot warm cold stream memory curve simulate)
+foreach(part hot range warm cold stream memory curve simulate)
   add_test(NAME bench/tiers_${part}
            COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
   set_tests_properties(bench/tiers_${part} PROPERTIES LABELS bench TIMEOUT 1800)

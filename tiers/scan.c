@@ -13,10 +13,11 @@
 static int rows_visit(struct rows *rows, const void *to, size_t to_len,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
-    struct row row;
+    const struct row *row = NULL;
     int error = 0;
-    while ((error = rows_next(rows, &row)) == 0 && !rows_is_past(&row, to, to_len)) {
-        struct tiers_row found = rows_describe(&row);
+    while ((error = rows_next(rows, &row)) == 0 && !rows_is_past(row, to, to_len)) {
+        struct tiers_row found;
+        rows_describe(row, &found);
         int stopped = visit(context, &found);
         if (stopped != 0) {
             return stopped;

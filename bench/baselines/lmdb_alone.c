@@ -4,7 +4,8 @@
  * Happy path: `fill` writes all keys in order. Each transaction has as many keys as a flush of the
  * engine, and is synced. `read` looks up uniformly random keys on several threads for a while. Each
  * look-up has its own snapshot, and copies the value. LMDB reads on the caller's thread, so that
- * each thread can wait for the disk. The program exits with 1 after any error.
+ * each thread can wait for the disk. `list` walks over all keys again and again, in pages that have a
+ * snapshot each, and copies keys and values. The program exits with 1 after any error.
  */
 #include "tierbench/clock.h"
 #include "tierbench/workload.h"
@@ -22,6 +23,7 @@
 #define THREADS_MAX          1024
 #define READERS_SPARE        8
 #define CLOCK_STRIDE         64 /* Look-ups between two readings of the clock */
+#define PAGE_KEYS            1000
 #define FILE_MODE            0644
 /* Overhead for each key: at most a half-filled page, and the branch pages above it. */
 #define OVERHEAD_BYTES 8192
@@ -168,7 +170,69 @@ static void run_read(struct load *load)
            (double)done / processor);
 }
 
-static const char *usage = "usage: lmdb_alone fill|read FOLDER [NAME=NUMBER]...\n"
+/* Copies up to PAGE_KEYS keys behind `last` with their values. Returns the number. */
+static uint64_t page_copy(const struct load *load, MDB_txn *txn, MDB_cursor *cursor,
+                          unsigned char *page, MDB_val *last)
+{
+    MDB_val key = *last;
+    MDB_val data;
+    uint64_t n = 0;
+    size_t size = WORKLOAD_WIDE_KEY_BYTES + load->value_bytes;
+
+    check_lmdb(mdb_txn_renew(txn), "a snapshot was not had");
+    check_lmdb(mdb_cursor_renew(txn, cursor), "a cursor was not had");
+    int rc = last->mv_size == 0 ? mdb_cursor_get(cursor, &key, &data, MDB_FIRST)
+                                : mdb_cursor_get(cursor, &key, &data, MDB_SET_RANGE);
+    if (rc == 0 && last->mv_size > 0) {
+        rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT);
+    }
+    for (; rc == 0 && n < PAGE_KEYS; rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT)) {
+        unsigned char *row = page + n++ * size;
+        memcpy(row, key.mv_data, key.mv_size);
+        memcpy(row + WORKLOAD_WIDE_KEY_BYTES, data.mv_data, data.mv_size);
+        *last = (MDB_val){.mv_size = key.mv_size, .mv_data = row};
+    }
+    if (rc != 0 && rc != MDB_NOTFOUND) {
+        check_lmdb(rc, "a walk failed");
+    }
+    mdb_txn_reset(txn);
+    return n;
+}
+
+static void run_list(struct load *load)
+{
+    unsigned char *page = malloc(PAGE_KEYS * (WORKLOAD_WIDE_KEY_BYTES + load->value_bytes));
+    char key[WORKLOAD_WIDE_KEY_BYTES];
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    MDB_val last = {0};
+    uint64_t done = 0;
+    uint64_t n = 0;
+
+    if (page == NULL) {
+        die("listing", "out of memory");
+    }
+    check_lmdb(mdb_txn_begin(load->env, NULL, MDB_RDONLY, &txn), "a snapshot was not had");
+    check_lmdb(mdb_cursor_open(txn, load->tree, &cursor), "a cursor was not had");
+    mdb_txn_reset(txn);
+    double began = clock_seconds(CLOCK_MONOTONIC);
+    do {
+        n = page_copy(load, txn, cursor, page, &last);
+        done += n;
+        if (n < PAGE_KEYS) {
+            last.mv_size = 0;
+        } else {
+            memcpy(key, last.mv_data, last.mv_size);
+            last.mv_data = key;
+        }
+    } while (clock_seconds(CLOCK_MONOTONIC) - began < load->seconds);
+    printf("listed_per_second %.0f\n", (double)done / (clock_seconds(CLOCK_MONOTONIC) - began));
+    mdb_cursor_close(cursor);
+    mdb_txn_abort(txn);
+    free(page);
+}
+
+static const char *usage = "usage: lmdb_alone fill|read|list FOLDER [NAME=NUMBER]...\n"
                            "numbers: keys value_bytes threads seconds\n";
 
 static void set_number(struct load *load, const char *assignment)
@@ -212,6 +276,8 @@ int main(int argc, char **argv)
         run_fill(&load);
     } else if (strcmp(argv[1], "read") == 0) {
         run_read(&load);
+    } else if (strcmp(argv[1], "list") == 0) {
+        run_list(&load);
     } else {
         die(argv[1], usage);
     }

@@ -33,6 +33,9 @@ const char *malloc_conf = "thp:always";
 #define STILL_SECONDS   3.0   /* Background work without progress for this time has ended */
 #define START_SECONDS   10.0  /* It has this time to begin */
 #define POLL_MS         100
+#define SETTLE_MS       1500 /* The engine's threads have done each of their works by then */
+#define PAGE_KEYS       1000
+#define PAGE_BYTES_MAX  (1u << 20)
 #define CLOCK_STRIDE    1024       /* Reads from memory between two readings of the clock */
 #define KEYS_AHEAD      1024       /* Keys written at a time */
 #define DRAWN           (1u << 22) /* Keys drawn in advance per thread, because a draw takes time */
@@ -470,16 +473,77 @@ static void run_stay(struct load *load)
            (double)(read_stats(load).cold_written_bytes - before) / load->seconds);
 }
 
+/* Reads all keys in pages, again and again. */
+struct listing {
+    struct tiers_range range;
+    struct tiers_reader *reader;
+    char from[WORKLOAD_WIDE_KEY_BYTES + 1]; /* The last key and a zero byte */
+    uint64_t done;
+    bool is_busy;
+};
+
+static void listing_done(struct tiers_range *range, int status)
+{
+    struct listing *listing = range->owner;
+
+    check_engine(status, "a page failed");
+    listing->done += range->n;
+    listing->is_busy = false;
+    range->from_len = 0;
+    if (range->more) {
+        memcpy(listing->from, range->rows[range->n - 1].key, WORKLOAD_WIDE_KEY_BYTES);
+        range->from_len = sizeof(listing->from);
+    }
+}
+
+static uint64_t anonymous_bytes(void)
+{
+    struct process_usage usage;
+
+    process_usage(&usage);
+    return usage.anonymous_bytes;
+}
+
+static void run_list(struct load *load)
+{
+    struct listing listing = {.is_busy = false};
+
+    listing.range = (struct tiers_range){.from = listing.from,
+                                         .keys_max = PAGE_KEYS,
+                                         .bytes_max = PAGE_BYTES_MAX,
+                                         .values = true,
+                                         .done = listing_done,
+                                         .owner = &listing};
+    check_engine(tiers_reader_open(load->tiers, &listing.reader), "a reader did not open");
+    struct pollfd waiting = {.fd = tiers_reader_fd(listing.reader), .events = POLLIN};
+    pause_ms(SETTLE_MS);
+    uint64_t before = anonymous_bytes();
+    double began = clock_seconds(CLOCK_MONOTONIC);
+    while (clock_seconds(CLOCK_MONOTONIC) - began < load->seconds) {
+        check_engine(tiers_reader_range(listing.reader, &listing.range), "a page did not begin");
+        listing.is_busy = true;
+        while (listing.is_busy) {
+            poll(&waiting, 1, POLL_MS);
+            tiers_reader_complete(listing.reader);
+        }
+    }
+    double elapsed = clock_seconds(CLOCK_MONOTONIC) - began;
+    uint64_t after = anonymous_bytes();
+    printf("listed_per_second %.0f\ngrown_bytes %llu\n", (double)listing.done / elapsed,
+           (unsigned long long)(after > before ? after - before : 0));
+    tiers_reader_close(listing.reader);
+}
+
 static const struct {
     const char *name;
     void (*run)(struct load *load);
-} commands[] = {{"fill", run_fill},      {"demote", run_demote}, {"compact", run_compact},
-                {"read", run_read},      {"hot", run_hot},       {"stay", run_stay},
-                {"memory", print_memory}};
+} commands[] = {{"fill", run_fill}, {"demote", run_demote},  {"compact", run_compact},
+                {"read", run_read}, {"hot", run_hot},        {"stay", run_stay},
+                {"list", run_list}, {"memory", print_memory}};
 
 static const char *usage =
     "usage: tiers_load COMMAND WARM_DIR COLD_DIR [NAME=NUMBER]...\n"
-    "commands: fill demote compact read hot stay memory\n"
+    "commands: fill demote compact read hot stay list memory\n"
     "numbers: keys value_bytes threads depth seconds warmup hot_bytes warm_bytes map_bytes\n"
     "         segment_bytes cold_limit direct_io io_uring batch zipf_percent\n";
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define ROWS_FIRST         64
+#define ROWS_KEPT          1024
 #define COLD_FIRST         16
 #define MEMORY_BYTES_FIRST (16u << 10)
 #define MEMORY_BYTES_MAX   (256u << 10)
@@ -72,7 +73,7 @@ static int cold_reserve(struct page *page)
     return 0;
 }
 
-void page_clear(struct page *page)
+void page_free(struct page *page)
 {
     while (page->memory != NULL) {
         struct page_memory *next = page->memory->next;
@@ -82,6 +83,24 @@ void page_clear(struct page *page)
     free(page->rows);
     free(page->cold);
     *page = (struct page){0};
+}
+
+void page_clear(struct page *page)
+{
+    struct page kept = {0};
+    if (page->n_max <= ROWS_KEPT) {
+        kept.rows = page->rows;
+        kept.n_max = page->n_max;
+        page->rows = NULL;
+    }
+    if (page->memory != NULL && page->memory->size <= MEMORY_BYTES_MAX) {
+        kept.memory = page->memory;
+        page->memory = kept.memory->next;
+        kept.memory->next = NULL;
+        kept.memory->used = 0;
+    }
+    page_free(page);
+    *page = kept;
 }
 
 /* ---- Rows ---- */
@@ -100,23 +119,20 @@ int page_value_put(struct page *page, const struct page_query *query, const stru
     return 0;
 }
 
-/* Copies the value of the page's last row, or remembers where it lies. */
+/* Copies a value, or remembers where it lies. `room` is memory for it. */
 static int value_add(struct page *page, const struct page_query *query, const struct row *found,
-                     const void *value)
+                     const void *value, unsigned char *room)
 {
     struct tiers_row *row = &page->rows[page->n - 1];
-    struct page_cold cold = {.row = page->n - 1,
-                             .value = memory_take(page, row->value_len),
-                             .digest = found->item.digest,
-                             .location = found->item.location};
-    if (cold.value == NULL) {
-        return TIERS_NO_MEMORY;
-    }
     if (found->record != NULL) {
-        memcpy(cold.value, value, row->value_len);
-        row->value = cold.value;
+        memcpy(room, value, row->value_len);
+        row->value = room;
         return 0;
     }
+    struct page_cold cold = {.row = page->n - 1,
+                             .value = room,
+                             .digest = found->item.digest,
+                             .location = found->item.location};
     if (value != NULL) {
         return page_value_put(page, query, &cold, value, row->value_len);
     }
@@ -127,36 +143,40 @@ static int value_add(struct page *page, const struct page_query *query, const st
     return 0;
 }
 
-static int row_add(struct page *page, const struct page_query *query, const struct row *found)
+static int row_add(struct page *page, const struct page_query *query, const struct row *found,
+                   size_t bytes)
 {
-    struct tiers_row row = rows_describe(found);
-    const void *value = row.value;
-    unsigned char *key = memory_take(page, row.key_len);
+    unsigned char *key = memory_take(page, bytes);
     if (key == NULL || rows_reserve(page, query->keys_max) != 0) {
         return TIERS_NO_MEMORY;
     }
-    memcpy(key, row.key, row.key_len);
-    row.key = key;
-    row.value = NULL;
-    page->rows[page->n++] = row;
-    return query->values ? value_add(page, query, found, value) : 0;
+    struct tiers_row *row = &page->rows[page->n++];
+    rows_describe(found, row);
+    const void *value = row->value;
+    memcpy(key, row->key, row->key_len);
+    row->key = key;
+    row->value = NULL;
+    return query->values ? value_add(page, query, found, value, key + row->key_len) : 0;
 }
 
 static int rows_copy(struct rows *rows, const struct page_query *query,
                      const atomic_bool *cancelled, struct page *page)
 {
-    struct row found;
-    size_t bytes = 0;
+    const struct row *found = NULL;
+    size_t bytes_left = query->bytes_max;
     int error = 0;
     while ((error = rows_next(rows, &found)) == 0 &&
-           !rows_is_past(&found, query->to, query->to_len)) {
-        size_t value_len = found.record != NULL ? found.record->value_len : found.item.value_len;
-        bytes += found.key_len + (query->values ? value_len : 0);
-        if (page->n > 0 && (page->n == query->keys_max || bytes > query->bytes_max)) {
+           !rows_is_past(found, query->to, query->to_len)) {
+        size_t bytes = found->key_len;
+        if (query->values) {
+            bytes += found->record != NULL ? found->record->value_len : found->item.value_len;
+        }
+        if (page->n > 0 && (page->n == query->keys_max || bytes > bytes_left)) {
             page->more = true;
             return 0;
         }
-        error = row_add(page, query, &found);
+        bytes_left -= bytes < bytes_left ? bytes : bytes_left;
+        error = row_add(page, query, found, bytes);
         if (error) {
             return error;
         }

@@ -45,7 +45,8 @@ struct page {
     struct page_memory *memory; /* Keys and values */
 };
 
-/* Frees the content. */
+void page_free(struct page *page);
+/* Empties the page. Keeps some of its memory for the next content. */
 void page_clear(struct page *page);
 
 /* Fills an empty page with the state after the last complete group. Ends early if *cancelled

@@ -169,26 +169,35 @@ static void cold_advance(struct range_read *read)
 
 static void range_free(struct range_read *read)
 {
-    page_clear(&read->page);
+    page_free(&read->page);
     free(read);
 }
 
-int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
+/* Keeps the memory of one page. */
+static void range_return(struct reader_ranges *ranges, struct range_read *read)
 {
-    if ((range->space != TIERS_SPACE_USER && range->space != TIERS_SPACE_SYSTEM) ||
-        range->from_len > TIERS_KEY_BYTES_MAX || range->to_len > TIERS_KEY_BYTES_MAX ||
-        range->keys_max < 1 || range->keys_max > KEYS_MAX || range->done == NULL) {
-        return TIERS_INVALID;
+    if (ranges->spare != NULL) {
+        range_free(read);
+        return;
     }
-    if (reader->ranges.n == RANGES_MAX) {
-        return TIERS_BUSY;
-    }
-    struct range_read *read = malloc(sizeof(*read));
-    if (read == NULL) {
-        return TIERS_NO_MEMORY;
+    page_clear(&read->page);
+    ranges->spare = read;
+}
+
+/* NULL: out of memory. */
+static struct range_read *range_new(struct tiers_reader *reader, struct tiers_range *range)
+{
+    struct range_read *read = reader->ranges.spare;
+    struct page page = {0};
+    if (read != NULL) {
+        reader->ranges.spare = NULL;
+        page = read->page;
+    } else if ((read = malloc(sizeof(*read))) == NULL) {
+        return NULL;
     }
     *read = (struct range_read){.reader = reader,
                                 .range = range,
+                                .page = page,
                                 .query = {.space = range->space,
                                           .keys_max = range->keys_max,
                                           .bytes_max = range->bytes_max,
@@ -201,9 +210,26 @@ int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
     if (range->to_len > 0) {
         memcpy(read->query.to, range->to, range->to_len);
     }
+    return read;
+}
+
+int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
+{
+    if ((range->space != TIERS_SPACE_USER && range->space != TIERS_SPACE_SYSTEM) ||
+        range->from_len > TIERS_KEY_BYTES_MAX || range->to_len > TIERS_KEY_BYTES_MAX ||
+        range->keys_max < 1 || range->keys_max > KEYS_MAX || range->done == NULL) {
+        return TIERS_INVALID;
+    }
+    if (reader->ranges.n == RANGES_MAX) {
+        return TIERS_BUSY;
+    }
+    struct range_read *read = range_new(reader, range);
+    if (read == NULL) {
+        return TIERS_NO_MEMORY;
+    }
     int error = range_submit(read, RANGE_FILL);
     if (error) {
-        free(read);
+        range_return(&reader->ranges, read);
         return error;
     }
     read->next = reader->ranges.first;
@@ -252,7 +278,7 @@ void reader_ranges_complete(struct tiers_reader *reader)
             range->operation_ = NULL;
             range->done(range, read->status);
         }
-        range_free(read);
+        range_return(&reader->ranges, read);
     }
 }
 
@@ -270,5 +296,8 @@ void reader_ranges_free(struct tiers_reader *reader)
         struct range_read *read = reader->ranges.first;
         reader->ranges.first = read->next;
         range_free(read);
+    }
+    if (reader->ranges.spare != NULL) {
+        range_free(reader->ranges.spare);
     }
 }

@@ -13,6 +13,7 @@ struct range_read;
 
 struct reader_ranges {
     struct range_read *first; /* In progress, cancelled ones included */
+    struct range_read *spare; /* The memory of an earlier page, for the next one; or NULL */
     size_t n;
     size_t n_cold; /* Cold values under way */
     uint64_t cold_bytes;

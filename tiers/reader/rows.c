@@ -34,9 +34,14 @@ int rows_begin(struct rows *rows, struct dirty_view *view, struct warm_read *sna
     return error;
 }
 
-int rows_next(struct rows *rows, struct row *ret_row)
+int rows_next(struct rows *rows, const struct row **ret_row)
 {
-    while (rows->dirty != NULL) {
+    int error = 0;
+    if (rows->is_warm_used) {
+        rows->is_warm_used = false;
+        error = warm_advance(rows, rows->warm.key, rows->warm.key_len);
+    }
+    while (rows->dirty != NULL && error == 0) {
         const struct tiers_record *record = rows->dirty;
         int order = rows->is_warm
                         ? dirty_compare(record, rows->space, rows->warm.key, rows->warm.key_len)
@@ -45,21 +50,25 @@ int rows_next(struct rows *rows, struct row *ret_row)
             break;
         }
         rows->dirty = dirty_view_next(rows->view);
-        int error = order == 0 ? warm_advance(rows, rows->warm.key, rows->warm.key_len) : 0;
-        if (error) {
-            return error;
+        if (order == 0) {
+            error = warm_advance(rows, rows->warm.key, rows->warm.key_len);
         }
-        if (!record->tombstone) {
-            *ret_row = (struct row){
-                .key = tiers_record_key(record), .key_len = record->key_len, .record = record};
+        if (!record->tombstone && error == 0) {
+            rows->dirty_row.key = tiers_record_key(record);
+            rows->dirty_row.key_len = record->key_len;
+            rows->dirty_row.record = record;
+            *ret_row = &rows->dirty_row;
             return 0;
         }
     }
-    if (!rows->is_warm) {
-        return TIERS_NOT_FOUND;
+    if (error == 0 && !rows->is_warm) {
+        error = TIERS_NOT_FOUND;
     }
-    *ret_row = rows->warm;
-    return warm_advance(rows, rows->warm.key, rows->warm.key_len);
+    if (error == 0) {
+        rows->is_warm_used = true;
+        *ret_row = &rows->warm;
+    }
+    return error;
 }
 
 bool rows_is_past(const struct row *row, const void *to, size_t to_len)
@@ -71,22 +80,21 @@ bool rows_is_past(const struct row *row, const void *to, size_t to_len)
     return order != 0 ? order > 0 : row->key_len >= to_len;
 }
 
-struct tiers_row rows_describe(const struct row *row)
+void rows_describe(const struct row *row, struct tiers_row *ret_row)
 {
     const struct tiers_record *record = row->record;
+    ret_row->key = row->key;
+    ret_row->key_len = row->key_len;
     if (record == NULL) {
-        return (struct tiers_row){.key = row->key,
-                                  .key_len = row->key_len,
-                                  .meta = row->item.meta,
-                                  .claims = row->item.claims,
-                                  .value_len = row->item.value_len,
-                                  .value = row->item.cold ? NULL : row->item.value};
+        ret_row->meta = row->item.meta;
+        ret_row->claims = row->item.claims;
+        ret_row->value_len = row->item.value_len;
+        ret_row->value = row->item.cold ? NULL : row->item.value;
+        return;
     }
     const struct tiers_claims *claims = tiers_record_claims(record);
-    return (struct tiers_row){.key = row->key,
-                              .key_len = row->key_len,
-                              .meta = *tiers_record_meta(record),
-                              .claims = claims != NULL ? *claims : (struct tiers_claims){0},
-                              .value_len = record->value_len,
-                              .value = tiers_record_value(record)};
+    ret_row->meta = *tiers_record_meta(record);
+    ret_row->claims = claims != NULL ? *claims : (struct tiers_claims){0};
+    ret_row->value_len = record->value_len;
+    ret_row->value = tiers_record_value(record);
 }

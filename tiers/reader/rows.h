@@ -8,11 +8,11 @@
 
 struct dirty_view;
 
-/* One key. Its pointers are valid as long as the view, the snapshot and `from`. */
+/* One key. Valid until the next call; its pointers as long as the view, the snapshot and `from`. */
 struct row {
     const void *key;
     size_t key_len;
-    const struct tiers_record *record; /* If it is dirty; else NULL, and `item` is set */
+    const struct tiers_record *record; /* If it is dirty; else NULL, and only then `item` is set */
     struct warm_item item;
 };
 
@@ -21,8 +21,10 @@ struct rows {
     struct warm_read *snapshot;
     enum tiers_space space;
     const struct tiers_record *dirty; /* The next one; NULL: none */
-    bool is_warm;                     /* Whether `warm` is the next row of the index */
+    bool is_warm;                     /* `warm` is the next row of the index, or was the last */
+    bool is_warm_used;                /* It was the last */
     struct row warm;
+    struct row dirty_row;
 };
 
 /* Begins at the first key that is not below `from` (from_len 0: the first of all). The snapshot must
@@ -31,9 +33,9 @@ struct rows {
 int rows_begin(struct rows *rows, struct dirty_view *view, struct warm_read *snapshot,
                enum tiers_space space, const void *from, size_t from_len);
 /* TIERS_NOT_FOUND: there are no more keys. */
-int rows_next(struct rows *rows, struct row *ret_row);
-/* The row as callers of the engine see it. Its pointers are those of `row`. */
-struct tiers_row rows_describe(const struct row *row);
+int rows_next(struct rows *rows, const struct row **ret_row);
+/* Fills in the row as callers of the engine see it. Its pointers are those of `row`. */
+void rows_describe(const struct row *row, struct tiers_row *ret_row);
 /* Whether the row lies at the end of the range or behind it. to_len 0: there is no end. */
 bool rows_is_past(const struct row *row, const void *to, size_t to_len);
 
