@@ -1,0 +1,26 @@
+/* Users and roles as JSON, which is how the state and the log hold them. Bytes are hexadecimal.
+ *
+ *   user     {"roles":[NAME…],"password":HASH,"tokens":[{"digest":BYTES,"label":TEXT}…]}
+ *   role     {"rights":N,"grants":[{"space":N,"rights":N,"from":BYTES,"to":BYTES}…]}
+ *   switch   {"enabled":BOOLEAN,"version":N}
+ *
+ * Pure except for memory. Only src/grants uses this. */
+#ifndef TIERKV_GRANTS_ROWS_H
+#define TIERKV_GRANTS_ROWS_H
+
+#include "grants/draft.h"
+
+#include <jansson.h>
+
+/* A user or a role with one reference. 0 or a GRANTS_ code. */
+int row_read(enum grants_kind kind, const char *name, const char *row, size_t bytes,
+             struct grants_item **ret_item);
+void row_release(enum grants_kind kind, struct grants_item *item);
+/* 0 or a GRANTS_ code. */
+int row_parse(const char *row, size_t bytes, json_t **ret_json);
+
+/* NULL: out of memory. */
+json_t *row_grant(const struct grant *grant);
+json_t *row_token(const struct grants_token *token);
+
+#endif
