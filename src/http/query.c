@@ -33,6 +33,12 @@ bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret
 
 bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
+    /* libtierkv sends this with each read. */
+    if (req->query_at != SIZE_MAX && h2o_memis(req->path.base + req->query_at,
+                                               req->path.len - req->query_at, H2O_STRLIT("?raw"))) {
+        *ret_query = (struct uri_query){.level = URI_LEVEL_DEFAULT, .raw = true};
+        return true;
+    }
     return read_by(uri_key_query_parse, req, loop, ret_query);
 }
 
