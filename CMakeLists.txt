@@ -78,6 +78,7 @@ if(TIERKV_PROGRAMS)
   find_library(TIERKV_WSLAY_LIBRARY wslay REQUIRED) # Debian has no file for pkg-config
   pkg_check_modules(TIERKV_ZLIB REQUIRED IMPORTED_TARGET zlib)
   pkg_check_modules(TIERKV_OPENSSL REQUIRED IMPORTED_TARGET openssl)
+  pkg_check_modules(TIERKV_ARGON2 REQUIRED IMPORTED_TARGET libargon2)
   pkg_check_modules(TIERKV_JEMALLOC IMPORTED_TARGET jemalloc)
 endif()
 

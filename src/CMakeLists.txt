@@ -18,9 +18,12 @@ tierkv_module(base Threads::Threads PRIVATE PkgConfig::TIERKV_CYAML)
 tierkv_module(log tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
 tierkv_module(command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD)
 tierkv_module(naming Threads::Threads PkgConfig::TIERKV_XXHASH)
-tierkv_module(state tierkv_naming tierkv_command tierkv_tiers)
+tierkv_module(grants Threads::Threads PkgConfig::TIERKV_JANSSON)
+tierkv_module(security tierkv_base tierkv_grants tierkv_naming tierkv_command PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ARGON2
+              PkgConfig::TIERKV_XXHASH)
+tierkv_module(state tierkv_grants tierkv_naming tierkv_command tierkv_tiers)
 tierkv_module(history tierkv_base tierkv_log tierkv_state tierkv_command PkgConfig::TIERKV_XXHASH)
-tierkv_module(raft tierkv_base tierkv_log tierkv_history tierkv_state tierkv_command tierkv_tiers PkgConfig::TIERKV_XXHASH
+tierkv_module(raft tierkv_base tierkv_security tierkv_log tierkv_history tierkv_state tierkv_command tierkv_tiers PkgConfig::TIERKV_XXHASH
               PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV PkgConfig::TIERKV_JANSSON)
 tierkv_module(backup PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 tierkv_module(watch tierkv_base tierkv_tiers)
@@ -46,7 +49,7 @@ target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tier
 
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.c)
 add_executable(tierkv ${cli_sources})
-target_link_libraries(tierkv PRIVATE tierkv_client tierkv_backup ${client_packages})
+target_link_libraries(tierkv PRIVATE tierkv_client tierkv_backup ${client_packages} PkgConfig::TIERKV_OPENSSL)
 
 if(TIERKV_INSTALL)
   install(TARGETS tierkvd tierkv)

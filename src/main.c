@@ -23,6 +23,7 @@
 #include "node/dns_service.h"
 #include "node/joining.h"
 #include "node/listen.h"
+#include "node/protection.h"
 #include "node/restore.h"
 #include "raft/replica.h"
 #include "storage/backups.h"
@@ -59,6 +60,7 @@ const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_deca
 
 struct node {
     struct config config;
+    struct protection protection;
     struct datadir datadir;
     bool datadir_opened;
     bool restored; /* This process has looked after the setting `restore` */
@@ -143,6 +145,9 @@ static int directory_open(struct node *node)
 {
     const struct config *config = &node->config;
     char error_text[ERROR_TEXT_BYTES] = "";
+    if (protection_open(&node->protection, config, error_text, sizeof(error_text)) != 0) {
+        return fail_start("the node is not protected", error_text);
+    }
     if (*config->restore != '\0' && !node->restored &&
         restore_run(config->restore, config->data_dir, config->cold_dir, error_text,
                     sizeof(error_text)) != 0) {
@@ -158,7 +163,9 @@ static int directory_open(struct node *node)
         return fail_start("data directory not opened", error_text);
     }
     node->datadir_opened = true;
-    return 0;
+    return protection_store(&node->protection, config, error_text, sizeof(error_text)) == 0
+               ? 0
+               : fail_start("data directory not opened", error_text);
 }
 
 /* The settings that are lists of numbers. The configuration has checked them. */
@@ -343,7 +350,7 @@ static unsigned http_loops(const struct node *node)
 static int replica_open(struct node *node)
 {
     const struct config *config = &node->config;
-    joining_prepare(&node->joining, config);
+    joining_prepare(&node->joining, config, node->protection.tls);
     char error_text[ERROR_TEXT_BYTES] = "";
     node->feed = feed_new(http_loops(node));
     if (node->feed == NULL) {
@@ -376,6 +383,8 @@ static int replica_open(struct node *node)
         .history_bytes = config->history_bytes,
         .history_age_ms = config->history_age,
         .tiers = node->storage.tiers,
+        .audit = node->protection.audit,
+        .tls = node->protection.tls,
         .transfer_bytes_per_second_max = config->transfer_bytes_per_second_max,
         .log_retained_bytes = config->log_retained_bytes,
         .transfer_log_bytes_max = config->transfer_log_bytes_max,
@@ -432,6 +441,12 @@ static int http_open(struct node *node)
         .allowed_origins = config->http_allowed_origins,
         .api = &api_routes,
         .grpc_api = &etcd_rpc,
+        .tls = node->protection.tls,
+        .handshakes_per_second_max = (uint32_t)config->handshakes_per_second_max,
+        .grants = replica_grants(node->replica),
+        .trusts_all = node->protection.trusts_all,
+        .login_ttl_ms = config->login_ttl,
+        .audit = node->protection.audit,
         .feed = node->feed,
         .naming = replica_naming(node->replica),
         .replica = node->replica,
@@ -459,7 +474,8 @@ static int dns_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
     return dns_service_open(&node->dns, node->config.dns_listen, node->config.datacenter,
-                            node->replica, error_text, sizeof(error_text)) == 0
+                            node->replica, node->protection.trusts_all, error_text,
+                            sizeof(error_text)) == 0
                ? 0
                : fail_start("DNS queries cannot be served", error_text);
 }
@@ -522,6 +538,7 @@ static int node_close(struct node *node)
             result = fail_start("last flush failed", tiers_strerror(error));
         }
     }
+    protection_close(&node->protection);
     if (node->datadir_opened) {
         datadir_close(&node->datadir);
     }

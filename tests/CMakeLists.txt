@@ -24,7 +24,7 @@ if(lib_sources)
   target_compile_definitions(testlib PRIVATE TIERKVD_PATH="${PROJECT_BINARY_DIR}/src/tierkvd")
   target_include_directories(testlib PUBLIC ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(testlib PUBLIC tierkv_client PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
-                        PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2 Threads::Threads resolv)
+                        PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_OPENSSL Threads::Threads resolv)
 else()
   add_library(testlib INTERFACE)
   target_link_libraries(testlib INTERFACE PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
@@ -41,6 +41,8 @@ set(libs_tiers tierkv_tiers m PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_XXHASH Pk
 set(libs_command tierkv_command tierkv_tiers)
 set(libs_state tierkv_state tierkv_command tierkv_tiers)
 set(libs_naming tierkv_naming)
+set(libs_grants tierkv_grants)
+set(libs_security tierkv_security)
 set(libs_log tierkv_log)
 set(libs_history tierkv_history)
 set(libs_raft tierkv_raft)
@@ -91,7 +93,7 @@ if(traces_folder)
 endif()
 
 # Modules whose code several threads run.
-set(concurrent_modules api base dns http log naming raft tiers)
+set(concurrent_modules api base dns http log naming raft security tiers)
 # Tests among theirs that run one thread, at length.
 set(single_threaded_tests http_json_text_test log_log_test tiers_cold_scan_test tiers_hot_table_test
                           tiers_mover_copies_test tiers_mover_gather_test tiers_mover_mover_test

@@ -2,7 +2,9 @@
 #include "api/routes.h"
 
 #include "api/consul/consul.h"
+#include "api/consul/rights.h"
 #include "api/etcd/etcd.h"
+#include "api/etcd/rights.h"
 #include "api/native/history.h"
 #include "api/native/key_wait.h"
 #include "api/native/keys.h"
@@ -16,6 +18,7 @@
 #include "api/ops/members.h"
 #include "api/ops/status.h"
 #include "api/ops/tiers.h"
+#include "api/rights.h"
 #include "http/api.h"
 #include "http/respond.h"
 
@@ -45,19 +48,14 @@ static const struct route routes[] = {
     {"/tiers/cost", "GET, HEAD", tiers_cost_endpoint},
 };
 
-/* Compares methods with regard to upper and lower case, which h2o_contains_token() would ignore. */
-static bool method_allowed(const h2o_req_t *req, const char *allow)
+static const struct route_rights *rights_of(const char *path, size_t length)
 {
-    while (*allow != '\0') {
-        size_t length = strcspn(allow, ",");
-
-        if (h2o_memis(req->method.base, req->method.len, allow, length)) {
-            return true;
-        }
-        allow += length;
-        allow += strspn(allow, ", ");
+    if (length > 1 && path[1] == 'k') { /* Most requests */
+        return &native_rights;
     }
-    return false;
+    return consul_has_path(path, length) ? &consul_rights
+           : etcd_has_path(path, length) ? &etcd_rights
+                                         : &native_rights;
 }
 
 static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
@@ -83,7 +81,7 @@ static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, siz
         return;
     }
     if (length >= 9 && memcmp(path, "/history/", 9) == 0) {
-        if (method_allowed(req, "GET, HEAD")) {
+        if (gate_method_is_in(req->method, "GET, HEAD")) {
             history_endpoint(req, loop, path + 9, length - 9);
         } else {
             respond_not_allowed(req, loop, "GET, HEAD");
@@ -106,14 +104,14 @@ static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, siz
         if (!h2o_memis(path, length, routes[i].path, strlen(routes[i].path))) {
             continue;
         }
-        if (method_allowed(req, routes[i].allow)) {
+        if (gate_method_is_in(req->method, routes[i].allow)) {
             routes[i].endpoint(req, loop);
         } else {
             respond_not_allowed(req, loop, routes[i].allow);
         }
         return;
     }
-    respond_error(req, loop, 404, "no_such_path", "there is nothing at this path", OUTCOME_NONE);
+    native_unknown(req, loop);
 }
 
 static bool error_answer(h2o_req_t *req, struct loop *loop, int status, const char *code,
@@ -123,5 +121,7 @@ static bool error_answer(h2o_req_t *req, struct loop *loop, int status, const ch
            etcd_answer_error(req, loop, status, code, message);
 }
 
-const struct http_api api_routes = {
-    .answer = path_answer, .answer_read = value_answer, .answer_error = error_answer};
+const struct http_api api_routes = {.rights = rights_of,
+                                    .answer = path_answer,
+                                    .answer_read = value_answer,
+                                    .answer_error = error_answer};

@@ -1,4 +1,4 @@
-/* The monotonic clock, which no change of the wall clock moves. Any thread. */
+/* Clocks. All but clock_wall_ms() are monotonic: no change of the wall clock moves them. Any thread. */
 #ifndef TIERKV_BASE_CLOCK_H
 #define TIERKV_BASE_CLOCK_H
 
@@ -21,6 +21,14 @@ static inline uint64_t clock_now_ms(void)
 static inline uint64_t clock_now_us(void)
 {
     return clock_now_ns() / 1000;
+}
+
+/* Unix time, which may jump. */
+static inline uint64_t clock_wall_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
 /* The end of a timed wait of `ms`, for conditions of clock_condition_init. */

@@ -175,6 +175,36 @@ static int folder_check(struct config_objection *objection, enum config_setting 
                   home != NULL ? home : "/home/USER", folder + 1);
 }
 
+static int pair_check(struct config_objection *objection, enum config_setting setting,
+                      const char *certificate, const char *key, const char *key_name)
+{
+    return (*certificate == '\0') == (*key == '\0')
+               ? 0
+               : refuse(objection, setting, "and %s need each other", key_name);
+}
+
+static int tls_check(struct config_objection *objection, const struct config *config)
+{
+    const bool certified = *config->tls_certificate != '\0' || *config->peer_certificate != '\0';
+    const bool has_authority = *config->tls_authority != '\0' || *config->peer_authority != '\0';
+    if (pair_check(objection, CONFIG_SETTING_tls_certificate, config->tls_certificate,
+                   config->tls_key, "tls_key") != 0 ||
+        pair_check(objection, CONFIG_SETTING_peer_certificate, config->peer_certificate,
+                   config->peer_key, "peer_key") != 0) {
+        return -1;
+    }
+    if (has_authority && !certified) {
+        return refuse(objection, CONFIG_SETTING_tls_certificate,
+                      "is needed: an authority alone does not turn TLS on");
+    }
+    if (certified && !has_authority && strcmp(config->tls_peers, "off") != 0) {
+        return refuse(
+            objection, CONFIG_SETTING_tls_authority,
+            "is needed to check other nodes; a node without any can set tls_peers to off");
+    }
+    return 0;
+}
+
 int config_check(const struct config *config, struct config_objection *ret_objection)
 {
     struct config_objection *objection = ret_objection;
@@ -198,7 +228,8 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                       "must be at most half of election_timeout (%llums)",
                       (unsigned long long)config->election_timeout);
     }
-    if (writes_check(objection, config) != 0 || latencies_check(objection, config) != 0) {
+    if (tls_check(objection, config) != 0 || writes_check(objection, config) != 0 ||
+        latencies_check(objection, config) != 0) {
         return -1;
     }
     if (strcmp(config->policy, "auto") == 0 && !config->curve) {

@@ -19,6 +19,7 @@
 #define CONFIG_GROUPS(X)                                                                           \
     X(BASICS, "Basics")                                                                            \
     X(NETWORK, "Network")                                                                          \
+    X(SECURITY, "Security")                                                                        \
     X(CLUSTER, "Cluster")                                                                          \
     X(MEMORY, "Memory and tiers")                                                                  \
     X(DISKS, "Disks")                                                                              \
@@ -68,6 +69,43 @@
     X(list, http_allowed_origins, "", 0, 4096, NETWORK, MORE,                                      \
       "Origins whose web pages may use this node, such as https://ui.example; * allows all.",      \
       "Set it if a web page from another server calls the API.")                                   \
+    X(text, tls_certificate, "", 0, 4096, SECURITY, MAIN,                                          \
+      "PEM file with this node's certificate and its chain; if empty, there is no TLS.",           \
+      "Set it, with tls-key, if any port is not on loopback. A changed file is read again.")       \
+    X(text, tls_key, "", 0, 4096, SECURITY, MAIN, "PEM file with the key of tls-certificate.",     \
+      "Set it with tls-certificate.")                                                              \
+    X(text, tls_authority, "", 0, 4096, SECURITY, MAIN,                                            \
+      "PEM file with the authorities that sign the certificates of nodes and clients.",            \
+      "Set it with tls-certificate. It may also hold lists of revoked certificates.")              \
+    X(choice, tls_clients, "required", 0, 0, SECURITY, MORE,                                       \
+      "{required,optional,off} Whether clients use TLS, if there is a certificate.",               \
+      "Use optional while clients move to TLS: each port then takes both kinds.")                  \
+    X(choice, tls_peers, "required", 0, 0, SECURITY, MORE,                                         \
+      "{required,optional,off} Whether nodes use TLS with each other, if there is a certificate.", \
+      "Use optional while a running cluster moves to TLS, node by node.")                          \
+    X(text, peer_certificate, "", 0, 4096, SECURITY, MORE,                                         \
+      "Certificate that this node shows to other nodes; if empty, tls-certificate.",               \
+      "Set it, with peer-key, if clients get a certificate of a public authority.")                \
+    X(text, peer_key, "", 0, 4096, SECURITY, MORE, "PEM file with the key of peer-certificate.",   \
+      "Set it with peer-certificate.")                                                             \
+    X(text, peer_authority, "", 0, 4096, SECURITY, MORE,                                           \
+      "Authorities that sign the certificates of nodes; if empty, tls-authority.",                 \
+      "Set it if the authority of clients must not be able to add nodes.")                         \
+    X(u64, handshakes_per_second_max, "1000", 0, 1000000, SECURITY, MORE,                          \
+      "TLS connections that one address may open in a second; 0 means no limit.",                  \
+      "Raise it if many clients come through one proxy.")                                          \
+    X(flag, insecure, "false", 0, 0, SECURITY, MAIN,                                               \
+      "Allows other addresses than loopback without TLS, and clients there without users.",        \
+      "Set it only in a network where everybody may read and change everything.")                  \
+    X(ms, login_ttl, "15m", 1000, 86400000, SECURITY, MORE,                                        \
+      "Time for which a login with a password holds.",                                             \
+      "Raise it if clients cannot log in again by themselves.")                                    \
+    X(text, join_token_file, "", 0, 4096, SECURITY, MORE,                                          \
+      "File with a token by which this node joins, and asks other nodes for their status.",        \
+      "Set it if the cluster has users but its nodes have no certificates.")                       \
+    X(text, audit_log, "", 0, 4096, SECURITY, MORE,                                                \
+      "File that gets a line of JSON for each change, login and refusal; - is standard output.",   \
+      "Set it to know who changed what. A file that was renamed is followed by a new one.")        \
     X(list, join, "", 0, 4096, CLUSTER, MAIN,                                                      \
       "Client addresses of running nodes whose cluster this node joins; if empty, it founds one.", \
       "Set it on each new node but the first. A node that belongs to a cluster needs it only "     \

@@ -45,6 +45,14 @@
       "Connections closed because they were stalled or held too much memory")                      \
     X(METRIC_CONNECTIONS_ACCEPTED, "tierkv_http_connections_accepted_total",                       \
       "Connections accepted")                                                                      \
+    X(METRIC_DENIED_UNKNOWN, "tierkv_access_denied_total{reason=\"identity\"}",                    \
+      "Requests refused for want of an identity or a right")                                       \
+    X(METRIC_DENIED_RIGHT, "tierkv_access_denied_total{reason=\"right\"}",                         \
+      "Requests refused for want of an identity or a right")                                       \
+    X(METRIC_LOGINS_OK, "tierkv_logins_total{result=\"ok\"}", "Passwords checked")                 \
+    X(METRIC_LOGINS_WRONG, "tierkv_logins_total{result=\"wrong\"}", "Passwords checked")           \
+    X(METRIC_LOGINS_SLOWED, "tierkv_logins_total{result=\"slowed\"}", "Passwords checked")         \
+    X(METRIC_AUDIT_LOST, "tierkv_audit_lines_lost_total", "Lines that the audit log has not got")  \
     X(METRIC_DNS_QUERIES_UDP, "tierkv_dns_queries_total{protocol=\"udp\"}",                        \
       "DNS queries received")                                                                      \
     X(METRIC_DNS_QUERIES_TCP, "tierkv_dns_queries_total{protocol=\"tcp\"}", "DNS queries received")

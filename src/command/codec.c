@@ -5,6 +5,7 @@
 #include "command/codec.h"
 
 #include "command/little_endian.h"
+#include "command/signature.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -143,6 +144,7 @@ static bool op_valid(enum command_type type, const struct command_op *op)
     case COMMAND_TXN:
         return op_of_txn(op);
     case COMMAND_NAMING:
+    case COMMAND_GRANT:
         return op_of_naming(op);
     case COMMAND_EXPIRE:
         return op->type == COMMAND_OP_DELETE && op_plain(op) && op->value_len == 0 &&
@@ -176,7 +178,7 @@ struct order {
 
 static bool order_goes_on(struct order *order, enum command_type type, const struct command_op *op)
 {
-    if (type != COMMAND_TXN && type != COMMAND_NAMING) {
+    if (type != COMMAND_TXN && type != COMMAND_NAMING && type != COMMAND_GRANT) {
         return true;
     }
     unsigned rank = op_rank(op);
@@ -196,6 +198,8 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
         return n_ops >= 1 && n_ops <= COMMAND_OPS_MAX;
     case COMMAND_TXN:
         return n_ops >= 1 && n_ops <= 2 + 2 * COMMAND_OPS_MAX;
+    case COMMAND_GRANT:
+        return n_ops == 1 || n_ops == 2;
     case COMMAND_MEMBER_SET:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_CLUSTER_INIT:
@@ -324,25 +328,38 @@ void command_view_next(struct command_view *view, struct command_op *ret_op)
     view->next_op = (const unsigned char *)ret_op->value + ret_op->value_len;
 }
 
+/* The head of a command that has at least a head and its signature. */
+static struct command_view view_of(const unsigned char *command, size_t size)
+{
+    return (struct command_view){.type = (enum command_type)command[0],
+                                 .n_ops = little_endian_get(command + 2, 2),
+                                 .time_ms = little_endian_get(command + 8, 8),
+                                 .signature = command + size - command[1],
+                                 .signature_bytes = command[1],
+                                 .next_op = command + HEAD_BYTES};
+}
+
+static bool signature_fits(size_t bytes, size_t command_bytes)
+{
+    return bytes == 0 || (bytes >= COMMAND_ADDRESS_BYTES &&
+                          bytes <= COMMAND_ADDRESS_BYTES + COMMAND_USER_BYTES_MAX &&
+                          bytes <= command_bytes - HEAD_BYTES);
+}
+
 int command_decode(const void *bytes, size_t size, struct command_view *ret_view)
 {
     const unsigned char *at = bytes;
-    if (size < HEAD_BYTES || size > COMMAND_BYTES_MAX || at[1] != 0 ||
+    if (size < HEAD_BYTES || size > COMMAND_BYTES_MAX || !signature_fits(at[1], size) ||
         little_endian_get(at + 4, 4) != 0) {
         return TIERS_CORRUPT;
     }
-    struct command_view view = {
-        .type = (enum command_type)at[0],
-        .n_ops = little_endian_get(at + 2, 2),
-        .time_ms = little_endian_get(at + 8, 8),
-        .next_op = at + HEAD_BYTES,
-    };
+    struct command_view view = view_of(at, size);
     if (!op_count_valid(view.type, view.n_ops)) {
         return TIERS_CORRUPT;
     }
     struct command_view cursor = view;
     struct order order = {0};
-    size_t left = size - HEAD_BYTES;
+    size_t left = size - HEAD_BYTES - view.signature_bytes;
     for (size_t i = 0; i < view.n_ops; i++) {
         size_t head = OP_HEAD_BYTES;
         if (left >= head && has_lease(cursor.next_op)) {
@@ -435,14 +452,9 @@ int command_entry_decode(const void *entry, size_t bytes, struct command_entry_v
 
 void command_entry_view_next(struct command_entry_view *view, struct command_view *ret_command)
 {
-    const unsigned char *at = view->next + LENGTH_BYTES;
-    *ret_command = (struct command_view){
-        .type = (enum command_type)at[0],
-        .n_ops = little_endian_get(at + 2, 2),
-        .time_ms = little_endian_get(at + 8, 8),
-        .next_op = at + HEAD_BYTES,
-    };
-    view->next += command_entry_item_size(little_endian_get(view->next, 4));
+    const size_t size = little_endian_get(view->next, 4);
+    *ret_command = view_of(view->next + LENGTH_BYTES, size);
+    view->next += command_entry_item_size(size);
 }
 
 bool command_entry_puts_keys(const void *entry, size_t bytes)

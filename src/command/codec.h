@@ -14,6 +14,8 @@ struct command_view {
     enum command_type type;
     size_t n_ops;
     uint64_t time_ms;
+    const unsigned char *signature; /* See signature.h */
+    size_t signature_bytes;
     const unsigned char *next_op; /* command_view_next moves it on */
 };
 

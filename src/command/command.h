@@ -11,7 +11,7 @@
  * Or it is such an entry in compressed form: see compression.h. A command is:
  *
  *   u8        type
- *   u8        zero
+ *   u8        size of the signature; 0 before level 1
  *   u16       number of operations
  *   u32       zero
  *   u64       time_ms, by the proposer's wall clock
@@ -24,6 +24,9 @@
  *   u64       expires_ms
  *   u64       lease, only if the options say so
  *             key, value
+ *   then the signature, if there is one:
+ *   16 bytes  the client's address
+ *             the name of its user; may be empty
  *
  * WRITE has puts and deletes; deletes have neither flags nor expiry. The following commands are about
  * ids of 8 bytes, big-endian. They have one operation, except LEASE_LEFT:
@@ -57,6 +60,9 @@
  * NAMING may begin with a request. Its other operations are steps: the key is one byte, an enum
  * naming_verb, and the value an item (naming/item.h). Steps that may need more room are puts, the
  * others deletes.
+ *
+ * GRANT may begin with a request. Then it has one put, whose key is "G" and whose value is a change of users
+ * and roles (grants/change.h).
  *
  * A range ends before its end. An empty end means that there is none. Each content has exactly one
  * encoding.
@@ -93,6 +99,7 @@ enum command_type {
     COMMAND_EXPIRE = 11,     /* Deletes keys whose time is over */
     COMMAND_COMPACT = 12, /* Versions before that revision count as removed: see state_observers */
     COMMAND_NAMING = 13,  /* Changes services, their nodes and checks: all steps, or none */
+    COMMAND_GRANT = 14,   /* Changes users and roles */
 };
 #define COMMAND_LEVEL_NOW 1
 

@@ -7,7 +7,7 @@
 
 /* Whether the command carries an id. It must be valid. */
 bool command_has_request(const void *command);
-/* Whether command_with_request can add an id: the command writes user keys or names. */
+/* Whether command_with_request can add an id: the command writes user keys, names or grants. */
 bool command_takes_request(const void *command);
 /* The number of operations. */
 size_t command_ops(const void *command);

@@ -5,7 +5,11 @@
 #include "http/loop.h"
 #include "http/uri.h"
 
+struct route_rights;
+
 struct http_api {
+    /* The table of the API that the path belongs to: see gate.h. */
+    const struct route_rights *(*rights)(const char *path, size_t length);
     /* Answers the request, now or later. `path` is as the client sent it, without the query. */
     void (*answer)(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
     /* Answers a read (request_get(), request_read()) with the result of the engine. Takes over the

@@ -9,7 +9,9 @@ bool forward_wanted(const h2o_req_t *req, const struct loop *loop)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-forward"), -1);
 
-    bool wanted = loop->server->options.forward;
+    /* Most clients drop their credentials when they follow a redirect. */
+    bool wanted = loop->server->options.forward ||
+                  h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) != -1;
     char text[8];
 
     if (i != -1) {

@@ -9,6 +9,7 @@
 #include "grpc/front.h"
 #include "http/buffers.h"
 #include "http/linger.h"
+#include "http/passwords.h"
 #include "http/request.h"
 #include "http/watching.h"
 
@@ -91,6 +92,8 @@ static void connection_closed(void *pointer)
     }
     linger_begin(connection);
     atomic_fetch_sub_explicit(&connection->loop->server->connections, 1, memory_order_relaxed);
+    caller_forget(connection);
+    free(connection->certificate);
     free(connection);
 }
 
@@ -163,6 +166,7 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
                                       .surplus = open >= loop->server->options.connections_max,
                                       .next = loop->connections,
                                       .link = &loop->connections};
+    connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
     if (loop->connections != NULL) {
         loop->connections->link = &connection->next;
     }
@@ -241,6 +245,12 @@ static void on_inbox(h2o_socket_t *socket, const char *error)
 {
     (void)error;
     request_replies(socket->data);
+}
+
+static void on_passwords(h2o_socket_t *socket, const char *error)
+{
+    (void)error;
+    password_replies(socket->data);
 }
 
 static void on_reader(h2o_socket_t *socket, const char *error)
@@ -397,7 +407,10 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
         goto fail;
     }
     loop->inbox = inbox_new();
-    if (loop->inbox == NULL ||
+    loop->passwords = inbox_new();
+    if (loop->inbox == NULL || loop->passwords == NULL ||
+        (loop->passwords_socket =
+             loop_descriptor_watch(loop, inbox_fd(loop->passwords), on_passwords)) == NULL ||
         (loop->inbox_socket = loop_descriptor_watch(loop, inbox_fd(loop->inbox), on_inbox)) ==
             NULL ||
         (loop->reader_socket =
@@ -433,6 +446,9 @@ void loop_close(struct loop *loop)
     if (loop->inbox_socket != NULL) {
         h2o_socket_close(loop->inbox_socket);
     }
+    if (loop->passwords_socket != NULL) {
+        h2o_socket_close(loop->passwords_socket);
+    }
     if (loop->reader_socket != NULL) {
         h2o_socket_close(loop->reader_socket);
     }
@@ -451,6 +467,11 @@ void loop_free(struct loop *loop)
     if (loop->inbox != NULL) {
         request_replies(loop);
     }
+    if (loop->passwords != NULL) {
+        password_replies(loop);
+    }
     watching_free(loop);
+    grants_release(loop->grants);
+    inbox_free(loop->passwords);
     inbox_free(loop->inbox);
 }

@@ -10,6 +10,7 @@
 
 #include "base/inbox.h"
 #include "base/listeners.h"
+#include "base/source.h"
 #include "http/answer_fields.h"
 #include "http/guard.h"
 #include "http/server.h"
@@ -32,7 +33,8 @@ struct http_server {
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: watching.h */
     pthread_mutex_t watching_mutex;
-    int watching_loops; /* Those that want the feed of changes */
+    int watching_loops;    /* Those that want the feed of changes */
+    struct logins *logins; /* The thread for passwords */
     size_t n_loops;
     struct loop *loops;
 };
@@ -42,6 +44,10 @@ struct connection {
     h2o_socket_t *socket;
     struct connection *next, **link;
     bool surplus; /* Opened beyond connections_max */
+    struct source source;
+    bool is_local;                 /* The client is on this machine */
+    struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
+    struct remembered_caller *remembered; /* For caller.c */
     struct guard guard;
     struct answer_fields answer_fields;
     bool unknown;                /* Its first bytes have yet to say whether it is gRPC's */
@@ -80,6 +86,9 @@ struct loop {
     h2o_socket_t *reader_socket;
     struct inbox *inbox; /* Replies of the replica */
     uint64_t replies_us; /* When the current replies were taken from the inbox */
+    h2o_socket_t *passwords_socket;
+    struct inbox *passwords; /* For passwords.c */
+    struct grants *grants;   /* See loop_grants() */
     struct tiers_reader *reader;
     unsigned reads_begun; /* May overflow */
     struct connection *connections;

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "http/api.h"
+#include "http/caller.h"
 #include "http/forward.h"
 #include "http/respond.h"
 
@@ -60,6 +61,18 @@ static void request_release(struct request *request)
     assert(!request->listed && !request->reading);
     free(request->change);
     free(request);
+}
+
+void request_hold(struct request *request)
+{
+    request->references++;
+    request->loop->n_waiting++;
+}
+
+void request_let_go(struct request *request)
+{
+    request->loop->n_waiting--;
+    request_release(request);
 }
 
 void request_leave(struct request *request)
@@ -120,6 +133,7 @@ static void request_attach(struct request *request, h2o_req_t *req)
 
     *hook = request;
     request->req = req;
+    request->caller = caller_of(req);
     request_begin(request);
 }
 
@@ -223,14 +237,15 @@ int request_try_submit(struct request *request, struct replica_operation *operat
         operation->forward || request->req == NULL || forward_wanted(request->req, request->loop);
     request->replied = replied;
     request->outcome_known = false;
-    int status = replica_admit(request->loop->server->options.replica, operation);
+    int status = request->caller == NULL || caller_sign(request->loop, request->caller, operation)
+                     ? replica_admit(request->loop->server->options.replica, operation)
+                     : REPLICA_NO_MEMORY;
     if (status != 0) {
         replica_operation_free(operation);
         return status;
     }
     outgoing_add(request->loop, operation);
-    request->references++;
-    request->loop->n_waiting++;
+    request_hold(request);
     return 0;
 }
 
@@ -269,8 +284,7 @@ void request_submit_consistent(struct request *request,
                                void (*replied)(struct request *, const struct replica_operation *))
 {
     request->replied = replied;
-    request->references++;
-    request->loop->n_waiting++;
+    request_hold(request);
     request->next = request->loop->consistent;
     request->loop->consistent = request;
 }
@@ -414,8 +428,7 @@ static void began_reading(struct request *request)
 {
     request->reading = true;
     request->read_us = clock_now_us();
-    request->references++;
-    request->loop->n_waiting++;
+    request_hold(request);
 }
 
 static int read_start(struct request *request, const struct tiers_record **ret_record)

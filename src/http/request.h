@@ -26,6 +26,8 @@ struct request {
     /* Answers a request of another protocol that the server gives up, for the reason of a REPLICA_ code. */
     void (*refused)(struct request *request, int status);
     struct loop *loop;
+    /* Signs its writes. Valid while it waits. The owner of a request of another protocol sets it; NULL: nobody */
+    const struct caller *caller;
     unsigned references;
     bool listed;
     bool reading;       /* `read` has not finished */
@@ -88,6 +90,10 @@ struct request *request_new_call(struct loop *loop, void (*refused)(struct reque
                                  int *ret_status);
 /* The caller is gone. It may still wait. */
 void request_leave(struct request *request);
+
+/* Something else than an operation or a read is under way for it, or has ended. */
+void request_hold(struct request *request);
+void request_let_go(struct request *request);
 
 /* ---- Called by the loop ---- */
 void request_replies(struct loop *loop);

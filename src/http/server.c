@@ -3,6 +3,7 @@
 #include "http/api.h"
 #include "http/early_redirect.h"
 #include "http/framing.h"
+#include "http/gate.h"
 #include "http/guard.h"
 #include "http/library_errors.h"
 #include "http/linger.h"
@@ -12,6 +13,7 @@
 
 #include "base/listeners.h"
 #include "base/metrics.h"
+#include "security/logins.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -109,8 +111,6 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 {
     struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct loop, context, req->conn->ctx);
-    const char *path;
-    size_t length;
 
     (void)handler;
     count_method(req);
@@ -143,9 +143,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
         respond_redirect(req, loop);
         return 0;
     }
-    path = req->path.base;
-    length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
-    loop->server->options.api->answer(req, loop, path, length);
+    gate_pass(req, loop);
     return 0;
 }
 
@@ -280,7 +278,8 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     server->started_ms = clock_now_ms();
     pthread_mutex_init(&server->watching_mutex, NULL);
     configure(server);
-    if (server->loops == NULL || server->options.listen == NULL ||
+    server->logins = logins_start();
+    if (server->loops == NULL || server->logins == NULL || server->options.listen == NULL ||
         server->options.etcd_listen == NULL || server->options.name == NULL ||
         server->options.allowed_origins == NULL) {
         snprintf(error_text, error_text_size, "out of memory");
@@ -316,6 +315,8 @@ uint16_t http_server_etcd_port(const struct http_server *server)
 void http_server_stop(struct http_server *server, uint32_t drain_ms)
 {
     ask_to_stop(server, drain_ms);
+    logins_stop(server->logins);
+    server->logins = NULL;
     for (size_t i = 0; i < server->n_loops; i++) {
         loop_close(&server->loops[i]);
     }

@@ -8,13 +8,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct audit;
 struct backups;
+struct grants_registry;
 struct http_api;
 struct feed;
 struct grpc_api;
 struct naming_registry;
 struct replica;
 struct tiers;
+struct tls;
 struct http_server;
 
 /* Connections that are accepted beyond connections_max. They serve health checks, and tell other
@@ -44,11 +47,17 @@ struct http_server_options {
     const char *allowed_origins;     /* Of web pages, separated by commas. "*": any; NULL: none */
     const struct http_api *api;      /* Answers the requests: api/routes.h */
     const struct grpc_api *grpc_api; /* Answers calls of gRPC; NULL: there are no methods */
-    struct replica *replica;         /* Borrowed */
-    struct tiers *tiers;             /* Borrowed */
-    struct feed *feed;               /* Borrowed; with a port for each loop */
-    struct naming_registry *naming;  /* Borrowed; NULL: there are no services */
-    struct backups *backups;         /* Borrowed */
+    struct tls *tls;                 /* Borrowed; NULL: no port has TLS */
+    uint32_t handshakes_per_second_max; /* Of one address; 0: no limit */
+    struct grants_registry *grants;     /* Borrowed; NULL: there are no users */
+    bool trusts_all; /* Until there are users, clients on other machines may do everything, too */
+    uint64_t login_ttl_ms;
+    struct audit *audit;                    /* Borrowed; NULL: there is no trail */
+    struct replica *replica;                /* Borrowed */
+    struct tiers *tiers;                    /* Borrowed */
+    struct feed *feed;                      /* Borrowed; with a port for each loop */
+    struct naming_registry *naming;         /* Borrowed; NULL: there are no services */
+    struct backups *backups;                /* Borrowed */
     struct tiers_cost_tiers tier_prices;    /* Defaults of /tiers/cost: price per GB and month */
     struct tiers_cost_tiers tier_latencies; /* and latency of a read in microseconds */
 };

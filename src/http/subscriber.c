@@ -12,12 +12,34 @@ static struct hub *hub_of(const struct subscriber *subscriber)
     return subscriber->loop->watching->hub;
 }
 
+int subscriber_check(struct subscriber *subscriber)
+{
+    const uint64_t version = loop_grants(subscriber->loop)->version + 1;
+    if (subscriber->caller == NULL || subscriber->allowed_version == version) {
+        return 0;
+    }
+    const struct range_keys *keys = watcher_keys(&subscriber->watcher);
+    const enum verdict verdict =
+        caller_check(subscriber->loop, subscriber->caller, subscriber->rights,
+                     scope_keys(keys->from, keys->from_len, keys->to, keys->to_len));
+    subscriber->allowed_version = verdict == VERDICT_ALLOWED ? version : 0;
+    return verdict == VERDICT_ALLOWED   ? 0
+           : verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
+                                        : SUBSCRIBER_DENIED;
+}
+
 static void delivered(struct watcher *watcher, struct watch_page *page)
 {
     struct subscriber *subscriber = (struct subscriber *)watcher;
     const struct watching *watching = subscriber->loop->watching;
     bool is_told = watching->told == page;
 
+    const int refusal = subscriber_check(subscriber);
+    if (refusal != 0) {
+        watcher_pause(watcher);
+        subscriber->type->failed(subscriber, refusal, 0);
+        return;
+    }
     subscriber->from_now = false;
     if (subscriber->wants_previous && !is_told && !subscriber->plain && former_is_needed(page)) {
         former_ask(subscriber, page);
@@ -48,6 +70,7 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
 
     subscriber->type = type;
     subscriber->loop = loop;
+    subscriber->allowed_version = 0;
     subscriber->from_now = after == UINT64_MAX;
     return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,
                        subscriber->from_now ? subscriber_applied(loop) : after);

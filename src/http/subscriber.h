@@ -4,8 +4,12 @@
 #ifndef TIERKV_HTTP_SUBSCRIBER_H
 #define TIERKV_HTTP_SUBSCRIBER_H
 
-#include "http/loop.h"
+#include "http/caller.h"
 #include "watch/hub.h"
+
+/* Reasons of a failure, beside HUB_COMPACTED: the caller no longer has its identity, or its right. */
+#define SUBSCRIBER_UNKNOWN 2
+#define SUBSCRIBER_DENIED  3
 
 struct subscriber;
 
@@ -14,7 +18,7 @@ struct subscriber_type {
      * revision is 0 if there was none, or if the history does not know it. NULL: all are like that. */
     void (*deliver)(struct subscriber *subscriber, struct watch_page *page,
                     const struct watch_event *previous);
-    /* Nothing more comes. The reason is HUB_COMPACTED or a REPLICA_ code. `oldest` may be 0: not known. */
+    /* Nothing more comes. The reason is one of those above, or a REPLICA_ code. `oldest` may be 0: not known. */
     void (*failed)(struct subscriber *subscriber, int reason, uint64_t oldest);
 };
 
@@ -23,11 +27,16 @@ struct subscriber {
     struct watcher watcher; /* First */
     const struct subscriber_type *type;
     struct loop *loop;
-    bool wants_previous; /* Set it before subscriber_add() */
+    bool wants_previous; /* Set these three before subscriber_add() */
+    /* It gets changes only while the caller has one of these rights on all its keys. The caller is borrowed;
+     * NULL: the owner sees to that */
+    const struct caller *caller;
+    unsigned rights;
 
     /* For subscriber.c */
     bool from_now; /* It has named no revision, and got nothing yet */
     bool plain;    /* The next page comes without earlier versions: the history has none */
+    uint64_t allowed_version; /* Of the grants that allow it, plus 1 */
     h2o_linklist_t former;
 };
 
@@ -37,6 +46,9 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after);
 void subscriber_remove(struct subscriber *subscriber);
+/* 0, SUBSCRIBER_UNKNOWN or SUBSCRIBER_DENIED. This is asked before each page. The owner asks now and then,
+ * so that a quiet watch ends, too. */
+int subscriber_check(struct subscriber *subscriber);
 /* It takes the next page. */
 void subscriber_ready(struct subscriber *subscriber);
 /* Inside `deliver`: it cannot take this page. The page comes again after subscriber_ready(). */

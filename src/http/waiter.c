@@ -82,7 +82,9 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
 
     waiter->oldest = oldest;
     waiter->status = reason;
-    waiter->type->end(waiter, reason == HUB_COMPACTED ? WAITER_COMPACTED : WAITER_FAILED);
+    waiter->type->end(waiter, reason == HUB_COMPACTED ? WAITER_COMPACTED
+                              : reason > 0            ? WAITER_DENIED
+                                                      : WAITER_FAILED);
 }
 
 void waiter_ready(struct waiter *waiter)
@@ -105,12 +107,24 @@ h2o_req_t *waiter_take(struct waiter *waiter)
     return req;
 }
 
+void waiter_refuse(struct waiter *waiter)
+{
+    struct loop *loop = waiter->loop;
+    const enum verdict verdict =
+        waiter->status == SUBSCRIBER_UNKNOWN ? VERDICT_UNKNOWN : VERDICT_DENIED;
+
+    caller_refuse(waiter_take(waiter), loop, verdict, RIGHT_WATCH);
+}
+
 void waiter_error(const struct waiter *waiter, enum waiter_end end, const char **ret_code,
                   const char **ret_message)
 {
     if (end == WAITER_NO_LEADER) {
         *ret_code = "no_leader";
         *ret_message = "this node knows no leader: changes may be missing";
+    } else if (end == WAITER_DENIED) {
+        *ret_code = waiter->status == SUBSCRIBER_UNKNOWN ? "unauthenticated" : "forbidden";
+        *ret_message = "the right to watch these keys has ended";
     } else if (end == WAITER_AHEAD) {
         *ret_code = "not_leader";
         *ret_message = "this node lacks that revision: ask the leader";
@@ -182,6 +196,13 @@ static void look(struct waiting_client *client, uint64_t now)
 {
     struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
 
+    const int refusal =
+        waiter->watches && !waiter->sending ? subscriber_check(&waiter->subscriber) : 0;
+
+    if (refusal != 0) {
+        failed(&waiter->subscriber, refusal, 0);
+        return;
+    }
     if (is_gone(waiter)) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
         waiter->req->http1_is_persistent = 0;
@@ -222,6 +243,8 @@ bool waiter_begin(struct waiter *waiter, const struct waiter_type *type,
     static const struct subscriber_type subscriber_type = {delivered, failed};
 
     waiter->type = type;
+    waiter->subscriber.caller = waiter->filters ? NULL : caller_of(waiter->req);
+    waiter->subscriber.rights = RIGHT_WATCH;
     if (!subscriber_add(&waiter->subscriber, waiter->loop, &subscriber_type, keys, after)) {
         respond_unavailable(waiter_take(waiter), waiter->loop, "out_of_memory", "out of memory",
                             OUTCOME_NONE);

@@ -15,6 +15,7 @@ enum waiter_end {
     WAITER_COMPACTED, /* The changes after its revision are gone; waiter->oldest says more */
     WAITER_AHEAD,     /* This node has not applied its revision, but the leader may have */
     WAITER_FAILED,    /* The history cannot be read; waiter->status is a REPLICA_ code */
+    WAITER_DENIED,    /* The caller may no longer watch these keys: see waiter_refuse() */
 };
 
 struct waiting_client;

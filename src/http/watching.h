@@ -38,15 +38,18 @@ struct waiter {
     uint64_t ahead_ms; /* Since when this node lacks its revision; 0: it does not */
     bool counts;       /* For watches_max */
     bool watches;      /* `subscriber` gets changes */
-    bool sending;      /* A part of a stream is on its way */
-    uint64_t oldest;   /* See WAITER_COMPACTED; 0: not known */
-    int status;        /* See WAITER_FAILED */
+    bool
+        filters; /* Set before waiter_begin(): the endpoint itself leaves out what the caller may not see */
+    bool sending;    /* A part of a stream is on its way */
+    uint64_t oldest; /* See WAITER_COMPACTED; 0: not known */
+    int status;      /* See WAITER_FAILED */
 };
 
 /* Returns zeros but for the struct waiter. NULL: there are too many, or there is no leader. The request
  * is then answered. */
 void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes);
-/* Begins to wait for changes after that revision; UINT64_MAX: from now on. The keys are copied. false:
+/* Begins to wait for changes after that revision; UINT64_MAX: from now on. The keys are copied. It ends when the
+ * caller lacks RIGHT_WATCH on one of them; the endpoint checks that first. false:
  * out of memory, and the request was answered. */
 bool waiter_begin(struct waiter *waiter, const struct waiter_type *type,
                   const struct range_keys *keys, uint64_t after, uint64_t wait_ms);
@@ -62,7 +65,9 @@ uint64_t waiter_revision(const struct waiter *waiter);
 /* Ends the waiting. Call it before the last part of the answer. */
 h2o_req_t *waiter_take(struct waiter *waiter);
 
-/* Code and message of WAITER_NO_LEADER, WAITER_AHEAD and WAITER_FAILED. */
+/* After WAITER_DENIED, in place of waiter_take(): answers 401 or 403. */
+void waiter_refuse(struct waiter *waiter);
+/* Code and message of WAITER_NO_LEADER, WAITER_AHEAD, WAITER_FAILED and WAITER_DENIED. */
 void waiter_error(const struct waiter *waiter, enum waiter_end end, const char **ret_code,
                   const char **ret_message);
 

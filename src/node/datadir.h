@@ -2,6 +2,7 @@
  *
  *   DIR/lock                held exclusively while the node runs
  *   DIR/node                identity (src/raft)
+ *   DIR/exposure            the node listens beyond loopback only with TLS (protection.h)
  *   DIR/restore             from which backup the data comes (restore.h)
  *   DIR/log/                Raft's log
  *   DIR/raft/               the log of release 0.1, until the replica has taken it over

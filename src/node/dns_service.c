@@ -81,12 +81,14 @@ static int names_find(void *context, const struct dns_question *question,
 }
 
 int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,
-                     struct replica *replica, char *error_text, size_t error_text_size)
+                     struct replica *replica, bool trusts_all, char *error_text,
+                     size_t error_text_size)
 {
     if (*listen == '\0') {
         return 0;
     }
     service->replica = replica;
+    service->trusts_all = trusts_all;
     service->caught_up = false;
     service->names =
         (struct dns_names){.datacenter = datacenter, .find = names_find, .context = service};

@@ -14,6 +14,7 @@ struct dns_service {
     char listen[300];
     struct dns_names names;
     struct replica *replica;
+    bool trusts_all; /* Until there are users, other machines may ask, too */
     struct dns_server *server;
     /* The server's thread */
     bool caught_up;
@@ -23,7 +24,8 @@ struct dns_service {
 /* `listen` is HOST:PORT, or empty: then nothing happens. All arguments stay until the service is
  * closed. Returns 0, or -1 with one sentence. */
 int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,
-                     struct replica *replica, char *error_text, size_t error_text_size);
+                     struct replica *replica, bool trusts_all, char *error_text,
+                     size_t error_text_size);
 void dns_service_close(struct dns_service *service);
 
 #endif

@@ -15,8 +15,9 @@
 /* After this time without a word from the leader, it may be out of reach for good. */
 #define LEADER_SILENT_MS 3000
 
-void joining_prepare(struct joining *joining, const struct config *config)
+void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
+    joining->tls = tls;
     const char *initial_cluster = config->initial_cluster;
     joining->config = config;
     neighbour_list_next(&initial_cluster, joining->founder, sizeof(joining->founder));

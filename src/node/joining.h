@@ -13,6 +13,7 @@
 struct joining {
     struct joiner *joiner;
     const struct config *config;
+    struct tls *tls; /* NULL: there is none */
     struct replica *replica;
     const char *http_address, *raft_address; /* Advertised */
     const char *etcd_address;                /* The same; empty: none */
@@ -22,7 +23,7 @@ struct joining {
 };
 
 /* Call this before the replica starts: reads from the settings who founds the cluster. */
-void joining_prepare(struct joining *joining, const struct config *config);
+void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls);
 /* Whether a replica with a new directory begins as a cluster of one. */
 bool joining_bootstraps(const struct joining *joining);
 /* For replica_options.member_runs. */

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "raft/forward/forward.h"
+#include "security/audit.h"
 
 #include <string.h>
 
@@ -96,15 +97,25 @@ static void compacted(void *context, uint64_t revision)
     }
 }
 
+static void carried_out(void *context, uint64_t index, uint32_t number,
+                        const struct command_view *command, uint64_t revision)
+{
+    const struct replica *replica = context;
+    const struct audit_change change = {state_cluster_id(replica->state), index, number, revision};
+    audit_change(replica->options.audit, &change, *command);
+}
+
 void replica_loop_observe(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
     loop->observed = is_observed(replica);
-    const struct state_observers observers = {.outcomes = replica->historian.history != NULL,
-                                              .changes = loop->observed,
-                                              .lease = lease_changed,
-                                              .compacted = compacted,
-                                              .context = replica};
+    const struct state_observers observers = {
+        .outcomes = replica->historian.history != NULL,
+        .changes = loop->observed,
+        .lease = lease_changed,
+        .compacted = compacted,
+        .carried_out = replica->options.audit != NULL ? carried_out : NULL,
+        .context = replica};
     state_observe(replica->state, &observers);
 }
 
@@ -331,6 +342,7 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
     }
     switch (operation->type) {
     case REPLICA_WRITE:
+        level_lower(replica, operation);
         if (level_check(replica, operation) != 0) {
             queue_return(replica, operation, level_check(replica, operation));
         } else if (operation->wait_ms == 0 || !locks_take(replica, operation)) {

@@ -2,21 +2,15 @@
 #include "raft/operation.h"
 
 #include "base/address.h"
-#include "command/codec.h"
+#include "base/clock.h"
+#include "command/signature.h"
+#include "grants/change.h"
 #include "raft/peers/identity.h"
 #include "raft/replica.h"
 #include "state/state.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-static uint64_t wall_clock_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static struct replica_operation *operation_new(enum replica_operation_type type)
 {
@@ -53,7 +47,7 @@ struct replica_operation *replica_command_new(enum command_type type, const stru
         return NULL;
     }
     operation->command_bytes = bytes;
-    command_encode(type, ops, n, wall_clock_ms(), operation->command);
+    command_encode(type, ops, n, clock_wall_ms(), operation->command);
     operation->deletes = only_deletes(ops, n);
     return operation;
 }
@@ -204,6 +198,37 @@ struct replica_operation *replica_compact_new(uint64_t revision)
     return number_new(COMMAND_COMPACT, revision);
 }
 
+struct replica_operation *replica_grant_new(const struct grants_change *change)
+{
+    char *text = grants_change_encode(change);
+    if (text == NULL) {
+        return NULL;
+    }
+    const struct command_op op = {
+        .type = COMMAND_OP_PUT, .key = "G", .key_len = 1, .value = text, .value_len = strlen(text)};
+    struct replica_operation *operation = replica_command_new(COMMAND_GRANT, &op, 1);
+    free(text);
+    if (operation != NULL) {
+        operation->forward = operation->everywhere = true;
+        operation->deletes = true; /* A full disk must not keep anybody from taking a right away */
+    }
+    return operation;
+}
+
+bool replica_operation_sign(struct replica_operation *operation, const char *user,
+                            const unsigned char address[static 16])
+{
+    const struct command_signature signature = {address, user, strlen(user)};
+    void *grown = realloc(operation->command,
+                          operation->command_bytes + COMMAND_ADDRESS_BYTES + signature.user_len);
+    if (grown == NULL) {
+        return false;
+    }
+    operation->command = grown;
+    operation->command_bytes = command_sign(grown, operation->command_bytes, &signature);
+    return true;
+}
+
 struct replica_operation *replica_lease_new(enum replica_operation_type type, uint64_t id)
 {
     struct replica_operation *operation = operation_new(type);
@@ -236,6 +261,7 @@ void replica_operation_free(struct replica_operation *operation)
     if (operation->type == REPLICA_WRITE) {
         free(operation->command);
         free(operation->counts);
+        free(operation->lagging);
     } else if (operation->type == REPLICA_HISTORY) {
         history_versions_free(&operation->history->versions);
         free(operation->history);

@@ -50,8 +50,12 @@ const char *replica_strerror(int error);
 
 /* ---- Operations ---- */
 
+struct audit;
+struct grants_change;
+struct grants_registry;
 struct naming_registry;
 struct replica;
+struct tls;
 
 enum replica_operation_type {
     REPLICA_WRITE,       /* Propose a command; done when this node has applied it */
@@ -102,6 +106,11 @@ struct replica_operation {
             uint32_t refused_at;
             uint64_t present;
             uint32_t *counts;
+            /* It returns once every member has applied it, or after three election timeouts. Result: the
+             * names of the members that have not confirmed it by then, with commas between them; or NULL.
+             * Freed with this operation */
+            bool everywhere;
+            char *lagging;
         };
         struct replica_change *change;   /* Borrowed until the operation returns */
         struct replica_history *history; /* From replica_history_new */
@@ -193,6 +202,13 @@ struct replica_operation *replica_lease_end_new(uint64_t id);
 /* A write that sets the revision of on_compacted on all nodes, for good. REPLICA_REFUSED: it is no later
  * than the last one, or yet to come. NULL: out of memory, or the revision is 0. */
 struct replica_operation *replica_compact_new(uint64_t revision);
+/* A write that changes users and roles. REPLICA_REFUSED: `present` is an enum grants_refusal. It sets
+ * `forward` and `everywhere`. NULL: out of memory, or the change cannot be encoded. */
+struct replica_operation *replica_grant_new(const struct grants_change *change);
+/* Lets a write name the user, which may be empty, and the IPv6 address of who asks for it. False: out of
+ * memory. */
+bool replica_operation_sign(struct replica_operation *operation, const char *user,
+                            const unsigned char address[static 16]);
 /* LEASE_RENEW or LEASE_GET. NULL: out of memory. */
 struct replica_operation *replica_lease_new(enum replica_operation_type type, uint64_t id);
 /* For a change of the membership. Borrows `change` and empties its `detail`. NULL: out of
@@ -386,6 +402,8 @@ struct replica_options {
     const char *history_directory;
     uint64_t history_bytes, history_age_ms;
     struct tiers *tiers; /* Borrowed */
+    struct audit *audit; /* Borrowed; NULL: there is no trail */
+    struct tls *tls;     /* Borrowed; NULL: peers talk without TLS */
 
     /* State transfer. The file that came with the current state if another node sent that state.
      * NULL: there can be none. */
@@ -440,6 +458,9 @@ void replica_removed(struct replica *replica);
 /* Services and their health as this node has applied them: naming/registry.h. Valid as long as the
  * replica. */
 struct naming_registry *replica_naming(const struct replica *replica);
+
+/* The same for users and roles: grants/registry.h. */
+struct grants_registry *replica_grants(const struct replica *replica);
 
 /* The name in use; valid as long as the replica. */
 const char *replica_name(const struct replica *replica);

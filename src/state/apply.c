@@ -9,6 +9,7 @@
  * release 0.1 apply the same entries, every write takes one. */
 #include "command/codec.h"
 #include "command/compression.h"
+#include "state/access.h"
 #include "state/cluster.h"
 #include "state/effects.h"
 #include "state/lease.h"
@@ -33,7 +34,9 @@ struct state {
     uint64_t compacted;   /* See COMMAND_COMPACT */
     uint64_t index;       /* Of the current entry */
     bool members_changed; /* It has changed the cluster */
+    bool is_repeated;     /* The current command has got the result of an earlier one */
     struct cluster cluster;
+    struct access access;
     struct names names;
     struct requests requests;
     struct effects effects;
@@ -79,6 +82,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
                     ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
                     : TIERS_NO_MEMORY;
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
+    error = error == 0 ? access_open(&state->access, &state->store) : error;
     if (error == 0) {
         error =
             names_open(&state->names, &state->store, &state->observers, &state->cluster.members);
@@ -94,6 +98,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
 void state_close(struct state *state)
 {
     effects_free(&state->effects);
+    access_close(&state->access);
     names_close(&state->names);
     requests_free(&state->requests);
     command_decompressor_free(state->decompressor);
@@ -117,6 +122,11 @@ void state_observe(struct state *state, const struct state_observers *observers)
 struct naming_registry *state_naming(const struct state *state)
 {
     return state->names.registry;
+}
+
+struct grants_registry *state_grants(const struct state *state)
+{
+    return state->access.registry;
 }
 
 unsigned state_level(const struct state *state)
@@ -222,10 +232,13 @@ static int apply_once(struct state *state, const struct command_view *command,
     const struct state_result *first =
         request != NULL ? requests_find(&state->requests, request) : NULL;
     if (first != NULL) {
+        state->is_repeated = true;
         return requests_copy(first, ret_result);
     }
     int error = command->type == COMMAND_NAMING ? names_apply(&state->names, *command, ret_result)
-                                                : txn_apply(&state->store, *command, ret_result);
+                : command->type == COMMAND_GRANT
+                    ? access_apply(&state->access, *command, ret_result)
+                    : txn_apply(&state->store, *command, ret_result);
     ret_result->revision = state->store.revision;
     return error == 0 && request != NULL
                ? requests_add(&state->requests, state->index, command->time_ms, request, ret_result)
@@ -331,6 +344,7 @@ static int apply_command(struct state *state, struct command_view *command,
                          struct state_result *ret_result)
 {
     *ret_result = (struct state_result){0};
+    state->is_repeated = false;
     store_command(&state->store);
     state->store.time_ms = command->time_ms;
     if (command->type > COMMAND_LEVEL && state->level == 0) {
@@ -343,6 +357,7 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_WRITE:
         error = apply_write(state, command);
         break;
+    case COMMAND_GRANT:
     case COMMAND_NAMING:
     case COMMAND_TXN: /* A repeated one has the revision of the first */
         return apply_once(state, command, ret_result);
@@ -432,8 +447,14 @@ static int apply_commands(struct state *state, struct command_entry_view view,
         }
         command_entry_view_next(&view, &command);
         effects_command(&state->effects, i);
+        const struct command_view whole = command;
         struct state_result result;
         error = apply_command(state, &command, &result);
+        if (state->observers.carried_out != NULL && error == 0 && result.status == 0 &&
+            !state->is_repeated) {
+            state->observers.carried_out(state->observers.context, state->index, (uint32_t)i,
+                                         &whole, result.revision);
+        }
         effects_order(&state->effects, command.type);
         if (error == 0 && results != NULL && i < n_results) {
             results[i] = result;

@@ -12,6 +12,8 @@
 
 #define STATE_MEMBERS_MAX 32 /* While nodes of release 0.1 may be members: 16 */
 
+struct command_view;
+struct grants_registry;
 struct naming_registry;
 struct state;
 
@@ -66,6 +68,9 @@ struct state_observers {
     /* A client has asked to remove earlier versions. None is removed, but those before this revision count
      * as such for the clients that know compactions. Called at once, too */
     void (*compacted)(void *context, uint64_t revision);
+    /* A command was carried out: the `number`-th of the entry. `revision` is the store's after it */
+    void (*carried_out)(void *context, uint64_t index, uint32_t number,
+                        const struct command_view *command, uint64_t revision);
     bool outcomes; /* See state_effects */
     bool changes;
 };
@@ -115,7 +120,8 @@ unsigned state_level(const struct state *state);
 /* How many members the table takes on this level. */
 size_t state_members_max(const struct state *state);
 
-/* Services, for any thread. Valid as long as the state. */
+/* Users and roles, and services, for any thread. Valid as long as the state. */
+struct grants_registry *state_grants(const struct state *state);
 struct naming_registry *state_naming(const struct state *state);
 
 /* Leases and keys that end, for the leader. Raft loop, but not while an entry is applied. A `visit`

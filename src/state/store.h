@@ -24,7 +24,8 @@ struct store {
 
 /* First bytes of keys in TIERS_SPACE_SYSTEM. The cluster's keys begin with small letters. */
 enum store_row {
-    STORE_ROW_DELAY = 'D', /* See session.h */
+    STORE_ROW_ACCESS = 'A', /* See access.h */
+    STORE_ROW_DELAY = 'D',  /* See session.h */
     STORE_ROW_ORPHAN = 'O',
     STORE_ROW_LEASE_KEY = 'K',
     STORE_ROW_LEASE = 'L',

@@ -256,6 +256,11 @@ void watcher_ready(struct hub *hub, struct watcher *watcher)
     watcher_queue(hub, watcher);
 }
 
+const struct range_keys *watcher_keys(const struct watcher *watcher)
+{
+    return &watcher->subject->range.keys;
+}
+
 void watcher_pause(struct watcher *watcher)
 {
     watcher->ready = false;

@@ -106,6 +106,7 @@ void hub_free(struct hub *hub);
 bool watcher_add(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
                  const struct range_keys *keys, uint64_t after);
 void watcher_remove(struct hub *hub, struct watcher *watcher);
+const struct range_keys *watcher_keys(const struct watcher *watcher);
 /* It takes another page. Comes back at once; hub_run() delivers. */
 void watcher_ready(struct hub *hub, struct watcher *watcher);
 /* It takes no page until watcher_ready(). */

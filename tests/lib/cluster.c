@@ -120,6 +120,9 @@ struct cluster *cluster_new(size_t n_nodes, const char *const flags[])
         add_flag(node, "--node-id=n%zu", i);
         add_flag(node, "--http-listen=%s", node->http);
         add_flag(node, "--raft-listen=%s", node->raft);
+        if (hosts_count() > 0) {
+            add_flag(node, "--insecure");
+        }
         if (i > 0) {
             add_flag(node, "--join=%s", cluster->nodes[0].http);
         }

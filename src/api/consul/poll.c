@@ -49,6 +49,9 @@ static void ended(struct waiter *waiter, enum waiter_end end)
     h2o_req_t *req = waiter_take(waiter);
 
     switch (end) {
+    case WAITER_DENIED:
+        caller_refuse(req, loop, VERDICT_DENIED, RIGHT_WATCH);
+        return;
     case WAITER_NO_LEADER:
         answer_text(req, loop, 500, "No cluster leader");
         return;

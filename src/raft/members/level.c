@@ -3,6 +3,8 @@
 
 #include "raft/replica_private.h"
 
+#include "command/signature.h"
+
 #include <stdio.h>
 
 unsigned level_of_version(const char *version)
@@ -55,6 +57,15 @@ bool level_refuses(const struct replica *replica, const char *version)
     bool raised = replica->level.proposed_term == replica->driver.raft.current_term;
     unsigned level = raised ? COMMAND_LEVEL_NOW : state_level(replica->state);
     return version[0] != '\0' && level_of_version(version) < level;
+}
+
+void level_lower(struct replica *replica, struct replica_operation *write)
+{
+    if (state_level(replica->state) == 0) {
+        const size_t bytes = command_unsign(write->command, write->command_bytes);
+        atomic_fetch_sub(&replica->queue.waiting_bytes, write->command_bytes - bytes);
+        write->command_bytes = bytes;
+    }
 }
 
 int level_check(const struct replica *replica, const struct replica_operation *write)

@@ -17,6 +17,8 @@ void level_turn(struct replica *replica);
  * need not know it, and the node tells it later. */
 bool level_refuses(const struct replica *replica, const char *version);
 
+/* Leaves out what a write can do without, if a member would not understand it: its signature. */
+void level_lower(struct replica *replica, struct replica_operation *write);
 /* Whether the leader may put this write into the log. 0; REPLICA_TOO_EARLY: a member would not understand
  * it, and would stop. */
 int level_check(const struct replica *replica, const struct replica_operation *write);

@@ -407,7 +407,10 @@ static bool has_flag(const char *text, enum config_setting setting)
     config_name_flag(setting, name);
     const size_t length = (size_t)snprintf(flag, sizeof(flag), "\n  --%s", name);
     const char *found = strstr(text, flag);
-    return found != NULL && strchr(" [", found[length]) != NULL;
+    while (found != NULL && strchr(" [", found[length]) == NULL) {
+        found = strstr(found + length, flag);
+    }
+    return found != NULL;
 }
 
 static void help_shows_what_matters_and_help_all_every_setting(void **unused)

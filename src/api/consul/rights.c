@@ -1,0 +1,8 @@
+/* See rights.h. */
+#include "api/consul/rights.h"
+
+static const struct route_right rows[] = {
+    ROUTE_RIGHT(NULL, "*", RIGHT_ADMIN, GRANT_KEYS),
+};
+
+const struct route_rights consul_rights = {.rows = rows, .n = sizeof(rows) / sizeof(rows[0])};

@@ -1,0 +1,197 @@
+/* See gate.h. */
+#include "http/gate.h"
+
+#include "http/api.h"
+#include "http/base64.h"
+#include "http/passwords.h"
+#include "security/audit.h"
+
+#include <string.h>
+
+/* ---- Rows ---- */
+
+/* With regard to upper and lower case, which h2o_contains_token() would ignore. */
+bool gate_method_is_in(h2o_iovec_t method, const char *methods)
+{
+    while (*methods != '\0') {
+        const size_t length = strcspn(methods, ",");
+        if (h2o_memis(method.base, method.len, methods, length)) {
+            return true;
+        }
+        methods += length;
+        methods += strspn(methods, ", ");
+    }
+    return false;
+}
+
+const struct route_right *gate_row(const struct route_rights *rights, h2o_iovec_t method,
+                                   const char *path, size_t length)
+{
+    const size_t skipped = rights->prefix_length != NULL ? rights->prefix_length(path, length) : 0;
+    path += skipped;
+    length -= skipped;
+    for (const struct route_right *row = rights->rows; row < rights->rows + rights->n; row++) {
+        const bool has_rest = row->path[row->path_length - 1] == '*';
+        const size_t n = row->path_length - has_rest;
+        if ((has_rest ? length >= n : length == n) && memcmp(path, row->path, n) == 0 &&
+            (row->methods == NULL || gate_method_is_in(method, row->methods))) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
+enum verdict gate_check(struct loop *loop, const struct caller *caller,
+                        const struct route_right *row, h2o_iovec_t method, h2o_iovec_t what)
+{
+    if (row->rights == RIGHTS_PUBLIC) {
+        return VERDICT_ALLOWED;
+    }
+    const enum verdict verdict = caller_check(
+        loop, caller, row->rights, (struct scope){.shape = SCOPE_SOME, .space = row->space});
+    if (verdict == VERDICT_ALLOWED && (row->rights & ~(RIGHT_ADMIN | RIGHT_JOIN)) == 0) {
+        audit_request(loop->server->options.audit, &caller->identity, &caller->source, method.base,
+                      method.len, what.base, what.len);
+    }
+    return verdict;
+}
+
+/* ---- Credentials ---- */
+
+/* Leaves out the scheme and the blanks after it, if the value begins so. */
+static bool scheme_skip(h2o_iovec_t *value, const char *scheme)
+{
+    size_t n = strlen(scheme);
+    if (value->len < n || !h2o_lcstris(value->base, n, scheme, n) ||
+        (value->len > n && value->base[n] != ' ')) {
+        return false;
+    }
+    while (n < value->len && value->base[n] == ' ') {
+        n++;
+    }
+    *value = h2o_iovec_init(value->base + n, value->len - n);
+    return true;
+}
+
+h2o_iovec_t gate_bearer_read(h2o_iovec_t value)
+{
+    scheme_skip(&value, "bearer");
+    return value;
+}
+
+bool gate_basic_read(h2o_mem_pool_t *pool, h2o_iovec_t value, h2o_iovec_t *ret_name,
+                     h2o_iovec_t *ret_password)
+{
+    if (!scheme_skip(&value, "basic")) {
+        return false;
+    }
+    h2o_iovec_t text = h2o_strdup(pool, value.base, value.len);
+    const char *colon = base64_decode_in_place(text.base, text.len, &text.len)
+                            ? memchr(text.base, ':', text.len)
+                            : NULL;
+    const size_t name_len = colon != NULL ? (size_t)(colon - text.base) : 0;
+    *ret_name = h2o_iovec_init(text.base, name_len);
+    *ret_password =
+        h2o_iovec_init(text.base + name_len + 1, colon != NULL ? text.len - name_len - 1 : 0);
+    return true;
+}
+
+/* ---- Requests ---- */
+
+/* In the request's pool. */
+struct passing {
+    const struct route_right *row;
+    h2o_iovec_t authorization;
+};
+
+static size_t path_length(const h2o_req_t *req)
+{
+    return req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+}
+
+static struct connection *connection_of(const h2o_req_t *req)
+{
+    return req->conn->callbacks->get_socket(req->conn)->on_close.data;
+}
+
+static void route(h2o_req_t *req, struct loop *loop, const struct route_right *row)
+{
+    const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));
+    const enum verdict verdict = gate_check(loop, caller_of(req), row, req->method, path);
+    if (verdict == VERDICT_ALLOWED) {
+        loop->server->options.api->answer(req, loop, path.base, path.len);
+    } else {
+        caller_refuse(req, loop, verdict, row->rights);
+    }
+}
+
+static void password_checked(struct request *request, const struct password_answer *answer)
+{
+    const struct passing *passing = request->own;
+    struct loop *loop = request->loop;
+    const struct source source = request->caller->source;
+    h2o_req_t *req = request_take(request);
+    if (answer->result != LOGIN_DONE && identity_is_checked(loop_grants(loop), &answer->identity)) {
+        password_refuse(req, loop, answer);
+        return;
+    }
+    *caller_new(req) = (struct caller){answer->identity, source};
+    if (answer->result == LOGIN_DONE) {
+        caller_remember(connection_of(req), passing->authorization, &answer->identity, UINT64_MAX);
+    }
+    route(req, loop, passing->row);
+}
+
+/* False: the field has no password. */
+static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passing *passing,
+                          struct caller *caller)
+{
+    h2o_iovec_t name, password;
+    if (!gate_basic_read(&req->pool, passing->authorization, &name, &password)) {
+        return false;
+    }
+    caller_identify(connection_of(req), (h2o_iovec_t){0}, caller);
+    const struct grants *grants = loop_grants(loop);
+    if (grants->users.n == 0 && !identity_is_checked(grants, &caller->identity)) {
+        route(req, loop, passing->row); /* The password is for a proxy */
+        return true;
+    }
+    struct request *request = request_new(req, loop);
+    if (request != NULL) {
+        request->own =
+            memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*passing)), passing, sizeof(*passing));
+        password_begin_check(request, name, password, password_checked);
+    }
+    return true;
+}
+
+void gate_pass(h2o_req_t *req, struct loop *loop)
+{
+    const size_t length = path_length(req);
+    const struct route_rights *rights = loop->server->options.api->rights(req->path.base, length);
+    struct passing passing = {.row = gate_row(rights, req->method, req->path.base, length)};
+    if (passing.row == NULL) {
+        rights->unknown(req, loop);
+        return;
+    }
+    struct caller *caller = caller_new(req);
+    const bool is_public = passing.row->rights == RIGHTS_PUBLIC;
+    h2o_iovec_t token =
+        !is_public && rights->token_find != NULL ? rights->token_find(req) : (h2o_iovec_t){0};
+    const ssize_t at = is_public || token.len > 0
+                           ? -1
+                           : h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
+    if (at != -1) {
+        passing.authorization = req->headers.entries[at].value;
+        token = gate_bearer_read(passing.authorization);
+        if (caller_recall(connection_of(req), token, caller)) {
+            route(req, loop, passing.row);
+            return;
+        }
+        if (password_pass(req, loop, &passing, caller)) {
+            return;
+        }
+    }
+    caller_identify(connection_of(req), token, caller);
+    route(req, loop, passing.row);
+}

@@ -1,0 +1,162 @@
+/* See protection.h. */
+#include "node/protection.h"
+
+#include "base/address.h"
+#include "base/file_replace.h"
+#include "base/log.h"
+#include "base/source.h"
+#include "security/audit.h"
+#include "security/tls/tls.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PATH_BYTES 4200
+#define CLOSED     "closed\n"
+
+#define ADVICE                                                                                     \
+    "Make certificates with `tierkv certificates init`, `tierkv certificates node NAME` and "      \
+    "`tierkv certificates client root`, then set tls-certificate, tls-key and tls-authority"
+
+/* ---- Settings ---- */
+
+static enum tls_mode mode_of(const char *setting, const char *certificate)
+{
+    return *certificate == '\0' || strcmp(setting, "off") == 0 ? TLS_OFF
+           : strcmp(setting, "optional") == 0                  ? TLS_OPTIONAL
+                                                               : TLS_REQUIRED;
+}
+
+static void sides_read(const struct config *config, struct tls_side_options ret_sides[TLS_SIDES])
+{
+    const bool has_own = *config->peer_certificate != '\0';
+    struct tls_side_options *peers = &ret_sides[TLS_PEERS];
+    ret_sides[TLS_CLIENTS] =
+        (struct tls_side_options){mode_of(config->tls_clients, config->tls_certificate),
+                                  config->tls_certificate, config->tls_key, config->tls_authority};
+    *peers = (struct tls_side_options){
+        .certificate = has_own ? config->peer_certificate : config->tls_certificate,
+        .key = has_own ? config->peer_key : config->tls_key,
+        .authority =
+            *config->peer_authority != '\0' ? config->peer_authority : config->tls_authority};
+    peers->mode = mode_of(config->tls_peers, peers->certificate);
+}
+
+/* ---- Exposure ---- */
+
+/* A name that does not resolve is refused later, with a better message. */
+static bool is_beyond_loopback(const char *listen)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+    struct address address;
+    if (!address_parse(listen, &address) || getaddrinfo(address.host, NULL, &hints, &found) != 0) {
+        return false;
+    }
+    bool beyond = false;
+    for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
+        const struct source source = source_of_address(at->ai_addr);
+        beyond = beyond || !source_is_loopback(&source);
+    }
+    freeaddrinfo(found);
+    return beyond;
+}
+
+struct port {
+    const char *setting, *listen;
+    enum tls_side side;
+};
+
+/* Finds the first port that other machines can use without TLS. */
+static bool open_port_find(const struct config *config, struct port *ret_port)
+{
+    const struct port ports[] = {{"http-listen", config->http_listen, TLS_CLIENTS},
+                                 {"etcd-listen", config->etcd_listen, TLS_CLIENTS},
+                                 {"consul-listen", config->consul_listen, TLS_CLIENTS},
+                                 {"raft-listen", config->raft_listen, TLS_PEERS}};
+    struct tls_side_options sides[TLS_SIDES];
+    sides_read(config, sides);
+    for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
+        if (sides[ports[i].side].mode != TLS_REQUIRED && is_beyond_loopback(ports[i].listen)) {
+            *ret_port = ports[i];
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *path_in(const struct config *config, const char *name, char path[PATH_BYTES])
+{
+    snprintf(path, PATH_BYTES, "%s/%s", config->data_dir, name);
+    return path;
+}
+
+/* A directory with an identity, but without the file, is one of an earlier release. */
+static bool was_released_open(const struct config *config)
+{
+    char path[PATH_BYTES];
+    return access(path_in(config, "node", path), F_OK) == 0 &&
+           access(path_in(config, "exposure", path), F_OK) != 0 && errno == ENOENT;
+}
+
+static int exposure_check(struct protection *protection, const struct config *config,
+                          char *error_text, size_t error_text_size)
+{
+    struct port port;
+    protection->trusts_all = config->insecure;
+    if (!open_port_find(config, &port)) {
+        return 0;
+    }
+    protection->was_open = was_released_open(config);
+    if (!config->insecure && !protection->was_open) {
+        snprintf(error_text, error_text_size,
+                 "%s %s is open to other machines, and TLS is not required there. " ADVICE
+                 ". In a network where everybody may read and change everything, --insecure "
+                 "starts the node as it is",
+                 port.setting, port.listen);
+        return -1;
+    }
+    protection->trusts_all = true;
+    log_warning("this node is open to other machines without TLS",
+                LOG_TEXT("setting", port.setting), LOG_TEXT("address", port.listen),
+                LOG_TEXT("allowed_by", config->insecure ? "insecure" : "an earlier release"),
+                LOG_TEXT("advice", ADVICE ". docs/security.md tells how to do so without a pause"));
+    return 0;
+}
+
+int protection_store(const struct protection *protection, const struct config *config,
+                     char *error_text, size_t error_text_size)
+{
+    char path[PATH_BYTES];
+    if (protection->was_open || access(path_in(config, "exposure", path), F_OK) == 0 ||
+        file_replace(path, CLOSED, strlen(CLOSED)) == 0) {
+        return 0;
+    }
+    snprintf(error_text, error_text_size, "%s: %s", path, strerror(errno));
+    return -1;
+}
+
+/* ---- Opening and closing ---- */
+
+int protection_open(struct protection *protection, const struct config *config, char *error_text,
+                    size_t error_text_size)
+{
+    struct tls_side_options sides[TLS_SIDES];
+    sides_read(config, sides);
+    if (exposure_check(protection, config, error_text, error_text_size) != 0 ||
+        tls_open(sides, &protection->tls, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    return *config->audit_log == '\0'
+               ? 0
+               : audit_open(config->audit_log, &protection->audit, error_text, error_text_size);
+}
+
+void protection_close(struct protection *protection)
+{
+    audit_close(protection->audit);
+    tls_close(protection->tls);
+    *protection = (struct protection){0};
+}

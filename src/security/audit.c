@@ -1,0 +1,241 @@
+/* See audit.h. This file decides what a line says; audit_file.c writes it. */
+#include "security/audit.h"
+
+#include "base/clock.h"
+#include "command/signature.h"
+#include "grants/change.h"
+#include "naming/draft.h"
+#include "security/audit_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REFUSALS_PER_S_MAX 100
+#define PATH_BYTES_MAX     256
+
+struct audit {
+    struct audit_file *file;
+    struct audit_change last; /* In the file at the start */
+
+    pthread_mutex_t mutex; /* For the following */
+    uint64_t second, n_refusals;
+    uint64_t n_left_out; /* And not told yet */
+};
+
+int audit_open(const char *path, struct audit **ret_audit, char *error_text, size_t error_text_size)
+{
+    struct audit *audit = calloc(1, sizeof(*audit));
+    if (audit == NULL || audit_file_open(path, &audit->file, &audit->last) != 0) {
+        snprintf(error_text, error_text_size, "audit-log %s: %s", path, strerror(errno));
+        free(audit);
+        return -1;
+    }
+    pthread_mutex_init(&audit->mutex, NULL);
+    *ret_audit = audit;
+    return 0;
+}
+
+static void left_out_tell(struct audit *audit)
+{
+    if (audit->n_left_out > 0) {
+        audit_file_put(audit->file, &(struct audit_event){.event = "refusals_left_out",
+                                                          .time_ms = clock_wall_ms(),
+                                                          .count = audit->n_left_out});
+    }
+    audit->n_left_out = 0;
+}
+
+void audit_close(struct audit *audit)
+{
+    if (audit != NULL) {
+        left_out_tell(audit);
+        audit_file_close(audit->file);
+        pthread_mutex_destroy(&audit->mutex);
+        free(audit);
+    }
+}
+
+/* ---- Changes ---- */
+
+/* The places of the texts in an event. */
+enum { SUBJECT, DETAIL, USER, AUTHOR };
+
+static struct audit_text text_of(const char *name, const char *text)
+{
+    return (struct audit_text){name, text, strlen(text)};
+}
+
+/* These fill in the event, and return its name. NULL: the operation changes nothing. */
+static const char *key_tell(const struct command_op *op, struct audit_event *event)
+{
+    static const char *const names[] = {[COMMAND_OP_PUT] = "put",
+                                        [COMMAND_OP_DELETE] = "delete",
+                                        [COMMAND_OP_DELETE_RANGE] = "delete_range",
+                                        [COMMAND_OP_LOCK] = "lock",
+                                        [COMMAND_OP_UNLOCK] = "unlock"};
+    if (op->type == COMMAND_OP_AUTHOR) {
+        event->texts[AUTHOR] = (struct audit_text){"by", op->key, op->key_len};
+    }
+    event->lease = op->lease;
+    event->texts[SUBJECT] = (struct audit_text){"key", op->key, op->key_len};
+    event->texts[DETAIL] = (struct audit_text){
+        "end", op->value, op->type == COMMAND_OP_DELETE_RANGE ? op->value_len : 0};
+    return op->type <= COMMAND_OP_UNLOCK ? names[op->type] : NULL;
+}
+
+static const char *name_tell(const struct command_op *op, struct audit_event *event)
+{
+    static const char *const kinds[] = {
+        [NAMING_NODE] = "node_id", [NAMING_SERVICE] = "service", [NAMING_CHECK] = "check"};
+    const enum naming_verb verb = *(const unsigned char *)op->key;
+    struct naming_item item;
+    if (op->type == COMMAND_OP_REQUEST || verb == NAMING_EXPECT || verb == NAMING_TRIM ||
+        !naming_item_decode(op->value, op->value_len, &item) || item.kind > NAMING_CHECK) {
+        return NULL;
+    }
+    event->texts[SUBJECT] = text_of("node", item.node);
+    event->texts[DETAIL] = text_of(kinds[item.kind], item.id);
+    return verb == NAMING_REMOVE ? "deregister" : verb == NAMING_REPORT ? "health" : "register";
+}
+
+static const char *op_tell(enum command_type type, const struct command_op *op,
+                           struct grants_subject *subject, struct audit_event *event)
+{
+    switch (type) {
+    case COMMAND_WRITE:
+    case COMMAND_TXN:
+        return key_tell(op, event);
+    case COMMAND_EXPIRE:
+        key_tell(op, event);
+        return "expire";
+    case COMMAND_NAMING:
+        return name_tell(op, event);
+    case COMMAND_GRANT:
+        if (op->type == COMMAND_OP_REQUEST ||
+            !grants_change_subject(op->value, op->value_len, subject)) {
+            return NULL;
+        }
+        event->texts[SUBJECT] = text_of("name", subject->name);
+        return subject->verb;
+    case COMMAND_LEASE_SET:
+    case COMMAND_LEASE_END:
+        event->lease = command_id_decode(op->key);
+        return type == COMMAND_LEASE_SET ? "lease_add" : "lease_end";
+    case COMMAND_COMPACT:
+        return "compact";
+    case COMMAND_MEMBER_SET:
+    case COMMAND_MEMBER_REMOVE:
+        snprintf(subject->name, sizeof(subject->name), "%016llx",
+                 (unsigned long long)command_id_decode(op->key));
+        event->texts[SUBJECT] = text_of("raft_id", subject->name);
+        return type == COMMAND_MEMBER_SET ? "member_set" : "member_remove";
+    default:
+        return NULL;
+    }
+}
+
+static bool is_written(const struct audit_change *last, const struct audit_change *change)
+{
+    return change->cluster_id == last->cluster_id &&
+           (change->index < last->index ||
+            (change->index == last->index && change->number <= last->number));
+}
+
+void audit_change(struct audit *audit, const struct audit_change *change,
+                  struct command_view command)
+{
+    if (audit == NULL || is_written(&audit->last, change)) {
+        return;
+    }
+    struct audit_event event = {
+        .time_ms = command.time_ms,
+        .change = *change,
+        .texts = {{.name = "key"}, {.name = "end"}, {.name = "user"}, {.name = "by"}}};
+    struct command_signature signature;
+    if (command_signature_read(&command, &signature)) {
+        event.has_source = true;
+        memcpy(event.source.bytes, signature.address, sizeof(event.source.bytes));
+        event.texts[USER] = (struct audit_text){"user", signature.user, signature.user_len};
+    }
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        struct grants_subject subject;
+        command_view_next(&command, &op);
+        event.event = op_tell(command.type, &op, &subject, &event);
+        if (event.event != NULL) {
+            audit_file_put(audit->file, &event);
+        }
+    }
+}
+
+/* ---- What this node was asked ---- */
+
+static bool refusal_is_told(struct audit *audit)
+{
+    const uint64_t second = clock_now_ms() / 1000;
+    pthread_mutex_lock(&audit->mutex);
+    if (second != audit->second) {
+        audit->second = second;
+        audit->n_refusals = 0;
+        left_out_tell(audit);
+    }
+    const bool told = ++audit->n_refusals <= REFUSALS_PER_S_MAX;
+    audit->n_left_out += !told;
+    pthread_mutex_unlock(&audit->mutex);
+    return told;
+}
+
+static struct audit_event event_of(const char *name, const char *user, const struct source *source)
+{
+    return (struct audit_event){.event = name,
+                                .time_ms = clock_wall_ms(),
+                                .has_source = true,
+                                .source = *source,
+                                .texts = {text_of("user", user)}};
+}
+
+void audit_refusal(struct audit *audit, const struct client_identity *identity,
+                   const struct source *source, enum verdict verdict, unsigned rights,
+                   const struct scope *scope)
+{
+    if (audit == NULL || !refusal_is_told(audit)) {
+        return;
+    }
+    struct audit_event event = event_of(
+        verdict == VERDICT_UNKNOWN ? "unauthenticated" : "forbidden", identity->name, source);
+    const char *subject = scope->shape == SCOPE_NODE       ? "node"
+                          : scope->space == GRANT_SERVICES ? "service"
+                                                           : "key";
+    event.texts[1] = text_of("right", right_name(rights));
+    event.texts[2] = (struct audit_text){
+        subject, scope->from,
+        scope->from_len < GRANTS_BOUND_BYTES_MAX ? scope->from_len : GRANTS_BOUND_BYTES_MAX};
+    event.texts[3] = (struct audit_text){
+        "end", scope->to,
+        scope->to_len < GRANTS_BOUND_BYTES_MAX ? scope->to_len : GRANTS_BOUND_BYTES_MAX};
+    audit_file_put(audit->file, &event);
+}
+
+void audit_login(struct audit *audit, const char *user, const struct source *source, bool right)
+{
+    if (audit != NULL && (right || refusal_is_told(audit))) {
+        const struct audit_event event = event_of(right ? "login" : "wrong_password", user, source);
+        audit_file_put(audit->file, &event);
+    }
+}
+
+void audit_request(struct audit *audit, const struct client_identity *identity,
+                   const struct source *source, const char *method, size_t method_len,
+                   const char *path, size_t path_len)
+{
+    if (audit == NULL) {
+        return;
+    }
+    struct audit_event event = event_of("request", identity->name, source);
+    event.texts[1] = (struct audit_text){"method", method, method_len < 16 ? method_len : 16};
+    event.texts[2] =
+        (struct audit_text){"path", path, path_len < PATH_BYTES_MAX ? path_len : PATH_BYTES_MAX};
+    audit_file_put(audit->file, &event);
+}

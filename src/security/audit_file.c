@@ -1,0 +1,306 @@
+/* See audit_file.h. Events wait in a list. The thread takes all, and makes their lines. */
+#include "security/audit_file.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/metrics.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define WAITING_BYTES_MAX (16u << 20)
+#define TAIL_BYTES        (1u << 20)
+#define PIECE_EVENTS      1024 /* Of one write */
+#define GATHER_MS         10
+#define SYNC_MS           1000
+#define RETRY_MS          1000
+#define CLOSE_MS          1000
+
+struct waiting {
+    struct waiting *next;
+    size_t bytes;
+    struct audit_event event;
+    char texts[];
+};
+
+struct audit_file {
+    char *path; /* NULL: standard output */
+    pthread_t thread;
+
+    pthread_mutex_t mutex; /* For the following */
+    pthread_cond_t changed;
+    bool stopping, stopped, abandoned;
+    struct waiting *first, **end;
+    size_t bytes; /* With those that the thread has taken */
+    uint64_t lost;
+
+    /* Only for the thread */
+    int fd;
+    int trouble;
+    uint64_t unsynced_ms; /* Since when; 0: all is synced */
+};
+
+/* ---- The file ---- */
+
+static int path_open(const char *path)
+{
+    return open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0600);
+}
+
+/* Finds the last change, and ends a line that a crash has cut off. */
+static int tail_read(int fd, struct audit_change *ret_last)
+{
+    struct stat status;
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode) || status.st_size == 0) {
+        return 0;
+    }
+    const size_t wanted = status.st_size < TAIL_BYTES ? (size_t)status.st_size : TAIL_BYTES;
+    char *tail = malloc(wanted);
+    const ssize_t n = tail != NULL ? pread(fd, tail, wanted, status.st_size - (off_t)wanted) : -1;
+    for (size_t end = n > 0 ? (size_t)n : 0; end > 0;) {
+        const char *before = memrchr(tail, '\n', end - 1);
+        const size_t begin = before != NULL ? (size_t)(before + 1 - tail) : 0;
+        end = audit_line_read(tail + begin, end - begin, ret_last) ? 0 : begin;
+    }
+    const bool failed = n < 0 || (n > 0 && tail[n - 1] != '\n' && write(fd, "\n", 1) != 1);
+    free(tail);
+    return failed ? -1 : 0;
+}
+
+static void file_sync(struct audit_file *file)
+{
+    if (file->unsynced_ms != 0) {
+        (void)fdatasync(file->fd); /* It may be a pipe */
+    }
+    file->unsynced_ms = 0;
+}
+
+static void rotation_follow(struct audit_file *file)
+{
+    struct stat named, own;
+    if (file->path == NULL || (stat(file->path, &named) == 0 && fstat(file->fd, &own) == 0 &&
+                               named.st_ino == own.st_ino && named.st_dev == own.st_dev)) {
+        return;
+    }
+    const int fd = path_open(file->path);
+    if (fd >= 0) {
+        file_sync(file);
+        close(file->fd);
+        file->fd = fd;
+    }
+}
+
+/* ---- The thread ---- */
+
+/* False: the thread is to stop. */
+static bool pause_for(struct audit_file *file, uint64_t ms)
+{
+    const struct timespec until = clock_deadline(ms);
+    pthread_mutex_lock(&file->mutex);
+    while (!file->stopping && pthread_cond_timedwait(&file->changed, &file->mutex, &until) == 0) {
+    }
+    const bool goes_on = !file->stopping;
+    pthread_mutex_unlock(&file->mutex);
+    return goes_on;
+}
+
+static void text_write(struct audit_file *file, const char *text, size_t n)
+{
+    while (n > 0) {
+        rotation_follow(file);
+        const ssize_t written = write(file->fd, text, n);
+        const int error = written < 0 ? errno : 0;
+        if (error != file->trouble && error != 0 && error != EINTR && error != EAGAIN) {
+            log_error("audit log not written: it tries again", LOG_TEXT("cause", strerror(error)));
+        }
+        file->trouble = error;
+        if (written >= 0) {
+            text += written;
+            n -= (size_t)written;
+        } else if (!pause_for(file, error == EINTR || error == EAGAIN ? GATHER_MS : RETRY_MS)) {
+            return;
+        }
+    }
+    file->unsynced_ms = file->unsynced_ms != 0 ? file->unsynced_ms : clock_now_ms();
+}
+
+static bool line_add(FILE *lines, const struct audit_event *event)
+{
+    char *line = lines != NULL ? audit_line_write(event) : NULL;
+    const bool added = line != NULL && fputs(line, lines) >= 0 && fputc('\n', lines) >= 0;
+    free(line);
+    return added;
+}
+
+/* Writes and frees the first events of the list. Returns the others. */
+static struct waiting *piece_write(struct audit_file *file, struct waiting *waiting, uint64_t lost)
+{
+    char *text = NULL;
+    size_t n = 0, bytes = 0;
+    uint64_t failed = 0;
+    FILE *lines = open_memstream(&text, &n);
+    for (size_t i = 0; i < PIECE_EVENTS && waiting != NULL; i++) {
+        struct waiting *next = waiting->next;
+        failed += !line_add(lines, &waiting->event);
+        bytes += waiting->bytes;
+        free(waiting);
+        waiting = next;
+    }
+    if (lost > 0) {
+        line_add(lines,
+                 &(struct audit_event){.event = "lost", .time_ms = clock_wall_ms(), .count = lost});
+    }
+    if (lines != NULL && fclose(lines) == 0) {
+        text_write(file, text, n);
+    }
+    free(text);
+    metrics_add(METRIC_AUDIT_LOST, failed);
+    pthread_mutex_lock(&file->mutex);
+    file->bytes -= bytes;
+    file->lost += failed;
+    pthread_mutex_unlock(&file->mutex);
+    return waiting;
+}
+
+static void file_free(struct audit_file *file)
+{
+    if (file->path != NULL && file->fd >= 0) {
+        close(file->fd);
+    }
+    pthread_cond_destroy(&file->changed);
+    pthread_mutex_destroy(&file->mutex);
+    free(file->path);
+    free(file);
+}
+
+/* Waits for events, or until a sync is due. False: the thread is to stop after these. */
+static bool events_take(struct audit_file *file, struct waiting **ret_events, uint64_t *ret_lost)
+{
+    const struct timespec until = clock_deadline(SYNC_MS);
+    pthread_mutex_lock(&file->mutex);
+    if (file->first == NULL && !file->stopping) {
+        pthread_cond_timedwait(&file->changed, &file->mutex, &until);
+    }
+    *ret_events = file->first;
+    *ret_lost = file->lost;
+    file->first = NULL;
+    file->end = &file->first;
+    file->lost = 0;
+    const bool goes_on = !file->stopping;
+    pthread_mutex_unlock(&file->mutex);
+    return goes_on;
+}
+
+static void *file_run(void *argument)
+{
+    struct audit_file *file = argument;
+    pthread_setname_np(pthread_self(), "audit");
+    for (bool goes_on = true; goes_on;) {
+        struct waiting *events;
+        uint64_t lost;
+        goes_on = events_take(file, &events, &lost);
+        while (events != NULL) {
+            events = piece_write(file, events, 0);
+        }
+        if (lost > 0) {
+            piece_write(file, NULL, lost);
+        }
+        if (!goes_on || clock_now_ms() >= file->unsynced_ms + SYNC_MS) {
+            file_sync(file);
+        }
+        pause_for(file, GATHER_MS);
+    }
+    pthread_mutex_lock(&file->mutex);
+    file->stopped = true;
+    const bool abandoned = file->abandoned;
+    pthread_cond_broadcast(&file->changed);
+    pthread_mutex_unlock(&file->mutex);
+    if (abandoned) {
+        file_free(file);
+    }
+    return NULL;
+}
+
+/* ---- Other threads ---- */
+
+void audit_file_put(struct audit_file *file, const struct audit_event *event)
+{
+    size_t bytes = sizeof(struct waiting);
+    for (size_t i = 0; i < AUDIT_TEXTS_MAX; i++) {
+        bytes += event->texts[i].n;
+    }
+    struct waiting *waiting = malloc(bytes);
+    if (waiting != NULL) {
+        *waiting = (struct waiting){.bytes = bytes, .event = *event};
+        char *at = waiting->texts;
+        for (size_t i = 0; i < AUDIT_TEXTS_MAX; i++) {
+            const struct audit_text *text = &event->texts[i];
+            waiting->event.texts[i].bytes = text->n > 0 ? memcpy(at, text->bytes, text->n) : NULL;
+            at += text->n;
+        }
+    }
+    pthread_mutex_lock(&file->mutex);
+    const bool fits = waiting != NULL && file->bytes + bytes <= WAITING_BYTES_MAX;
+    if (fits) {
+        if (file->first == NULL) {
+            pthread_cond_broadcast(&file->changed);
+        }
+        *file->end = waiting;
+        file->end = &waiting->next;
+        file->bytes += bytes;
+    } else {
+        file->lost++;
+    }
+    pthread_mutex_unlock(&file->mutex);
+    if (!fits) {
+        metrics_add(METRIC_AUDIT_LOST, 1);
+        free(waiting);
+    }
+}
+
+int audit_file_open(const char *path, struct audit_file **ret_file, struct audit_change *ret_last)
+{
+    struct audit_file *file = calloc(1, sizeof(*file));
+    if (file == NULL) {
+        return -1;
+    }
+    const bool is_output = strcmp(path, "-") == 0;
+    file->end = &file->first;
+    pthread_mutex_init(&file->mutex, NULL);
+    clock_condition_init(&file->changed);
+    file->path = is_output ? NULL : strdup(path);
+    file->fd = is_output ? STDOUT_FILENO : file->path != NULL ? path_open(path) : -1;
+    int error = file->fd < 0 || (!is_output && tail_read(file->fd, ret_last) != 0) ? errno : 0;
+    error = error == 0 ? pthread_create(&file->thread, NULL, file_run, file) : error;
+    if (error != 0) {
+        file_free(file);
+        errno = error;
+        return -1;
+    }
+    *ret_file = file;
+    return 0;
+}
+
+void audit_file_close(struct audit_file *file)
+{
+    const struct timespec until = clock_deadline(CLOSE_MS);
+    const pthread_t thread = file->thread;
+    pthread_mutex_lock(&file->mutex);
+    file->stopping = true;
+    pthread_cond_broadcast(&file->changed);
+    while (!file->stopped && pthread_cond_timedwait(&file->changed, &file->mutex, &until) == 0) {
+    }
+    const bool abandoned = file->abandoned = !file->stopped;
+    pthread_mutex_unlock(&file->mutex);
+    if (abandoned) {
+        pthread_detach(thread);
+        return;
+    }
+    pthread_join(thread, NULL);
+    file_free(file);
+}

@@ -1,0 +1,88 @@
+/* See audit_line.h. */
+#include "security/audit_line.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+static json_t *time_write(uint64_t time_ms)
+{
+    const time_t seconds = (time_t)(time_ms / 1000);
+    struct tm parts;
+    char text[64] = "";
+    if (gmtime_r(&seconds, &parts) != NULL) {
+        strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
+    }
+    return json_sprintf("%s.%03uZ", text, (unsigned)(time_ms % 1000));
+}
+
+/* Bytes that are not UTF-8 get the name NAME_base64, as in the API. */
+static int text_add(json_t *line, const struct audit_text *text)
+{
+    json_t *string = json_stringn(text->bytes, text->n);
+    if (string != NULL) {
+        return json_object_set_new(line, text->name, string);
+    }
+    char name[32];
+    unsigned char *encoded = malloc((text->n + 2) / 3 * 4 + 1);
+    if (encoded == NULL) {
+        return -1;
+    }
+    snprintf(name, sizeof(name), "%s_base64", text->name);
+    EVP_EncodeBlock(encoded, text->bytes, (int)text->n);
+    const int result = json_object_set_new(line, name, json_string((const char *)encoded));
+    free(encoded);
+    return result;
+}
+
+static int number_add(json_t *line, const char *name, uint64_t number)
+{
+    return json_object_set_new(line, name, json_integer((json_int_t)number));
+}
+
+char *audit_line_write(const struct audit_event *event)
+{
+    json_t *line = json_pack("{so ss}", "time", time_write(event->time_ms), "event", event->event);
+    int failed = 0;
+    for (size_t i = 0; i < AUDIT_TEXTS_MAX && event->texts[i].name != NULL; i++) {
+        failed |= event->texts[i].n > 0 ? text_add(line, &event->texts[i]) : 0;
+    }
+    if (event->has_source) {
+        char text[SOURCE_TEXT_BYTES];
+        source_text(&event->source, text);
+        failed |= json_object_set_new(line, "from", json_string(text));
+    }
+    if (event->lease != 0) {
+        failed |= json_object_set_new(line, "lease", json_sprintf("%" PRIu64, event->lease));
+    }
+    failed |= event->count != 0 ? number_add(line, "count", event->count) : 0;
+    const struct audit_change *change = &event->change;
+    if (change->index != 0) {
+        failed |= number_add(line, "revision", change->revision);
+        failed |=
+            json_object_set_new(line, "id",
+                                json_sprintf("%016" PRIx64 "-%" PRIu64 "-%" PRIu32,
+                                             change->cluster_id, change->index, change->number));
+    }
+    char *text = failed == 0 && line != NULL ? json_dumps(line, JSON_COMPACT) : NULL;
+    json_decref(line);
+    return text;
+}
+
+bool audit_line_read(const char *line, size_t n, struct audit_change *ret_change)
+{
+    json_t *json = json_loadb(line, n, JSON_ALLOW_NUL, NULL);
+    const char *id = json_string_value(json_object_get(json, "id"));
+    struct audit_change change = {0};
+    const bool is_one =
+        id != NULL && sscanf(id, "%" SCNx64 "-%" SCNu64 "-%" SCNu32, &change.cluster_id,
+                             &change.index, &change.number) == 3;
+    json_decref(json);
+    if (is_one) {
+        *ret_change = change;
+    }
+    return is_one;
+}

@@ -1,0 +1,297 @@
+/* See logins.h. Allowances are looked at when a login has its turn. So guesses that are sent at once gain
+ * nothing, and many connections that bring the same right password cost one hash. */
+#include "security/logins.h"
+
+#include "base/clock.h"
+#include "security/throttle.h"
+
+#include <openssl/crypto.h>
+#include <openssl/rand.h>
+#include <openssl/sha.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WAITING_MAX         512 /* In each of the two queues */
+#define ADDRESS_WAITING_MAX 128 /* The same */
+#define REMEMBERED_N        4096
+#define BUSY_MS             1000
+
+enum allowance { OF_PAIR, OF_ADDRESS, OF_NAME, OF_PAIR_UNDER_ATTACK, ALLOWANCES_N };
+
+static const struct {
+    uint32_t burst;
+    uint64_t interval_us;
+} allowances[ALLOWANCES_N] = {
+    [OF_PAIR] = {5, 2000000},
+    [OF_ADDRESS] = {20, 500000},
+    [OF_NAME] = {20, 2000000},
+    [OF_PAIR_UNDER_ATTACK] = {1, 60000000},
+};
+
+struct queue {
+    struct login *first, **end;
+    size_t n;
+};
+
+struct digest {
+    unsigned char bytes[SHA256_DIGEST_LENGTH];
+};
+
+struct logins {
+    pthread_t thread;
+    unsigned char secret[32];
+
+    pthread_mutex_t mutex; /* For the following */
+    pthread_cond_t changed;
+    bool stopping;
+    struct queue familiar, others;
+    struct throttle *throttles[ALLOWANCES_N];
+    struct digest pairs[REMEMBERED_N]; /* Addresses and names that have logged in */
+
+    struct digest passwords[REMEMBERED_N]; /* Only for the thread */
+};
+
+/* An address, then a name. */
+struct pair {
+    struct source network;
+    char name[GRANTS_NAME_BYTES_MAX + 1];
+};
+
+static struct pair pair_of(const struct login *login)
+{
+    struct pair pair = {.network = source_network(&login->source)};
+    memcpy(pair.name, login->name, strlen(login->name));
+    return pair;
+}
+
+/* ---- What has been right ---- */
+
+static struct digest digest_of(const struct logins *logins, const void *first, size_t first_len,
+                               const void *second, size_t second_len)
+{
+    unsigned char text[sizeof(logins->secret) + sizeof(struct pair) + PASSWORD_BYTES_MAX];
+    struct digest digest;
+    memcpy(text, logins->secret, sizeof(logins->secret));
+    memcpy(text + sizeof(logins->secret), first, first_len);
+    memcpy(text + sizeof(logins->secret) + first_len, second, second_len);
+    if (SHA256(text, sizeof(logins->secret) + first_len + second_len, digest.bytes) == NULL) {
+        abort(); /* No other digest may stand in for it */
+    }
+    OPENSSL_cleanse(text, sizeof(text));
+    return digest;
+}
+
+static struct digest *place_of(struct digest table[static REMEMBERED_N],
+                               const struct digest *digest)
+{
+    return &table[(digest->bytes[0] << 8 | digest->bytes[1]) % REMEMBERED_N];
+}
+
+static bool is_remembered(struct digest table[static REMEMBERED_N], const struct digest *digest)
+{
+    return CRYPTO_memcmp(place_of(table, digest), digest, sizeof(*digest)) == 0;
+}
+
+static bool is_familiar(struct logins *logins, const struct pair *pair)
+{
+    const struct digest digest = digest_of(logins, pair, sizeof(*pair), "", 0);
+    return is_remembered(logins->pairs, &digest);
+}
+
+static bool is_right(struct logins *logins, const struct login *login)
+{
+    const struct digest digest = digest_of(logins, login->hash, strlen(login->hash) + 1,
+                                           login->password, login->password_len);
+    if (!is_remembered(logins->passwords, &digest) &&
+        !password_fits(login->password, login->password_len, login->hash)) {
+        return false;
+    }
+    *place_of(logins->passwords, &digest) = digest;
+    return true;
+}
+
+/* ---- Allowances: with the mutex ---- */
+
+static const void *key_of(enum allowance allowance, const struct pair *pair, size_t *ret_len)
+{
+    *ret_len = allowance == OF_ADDRESS ? sizeof(pair->network)
+               : allowance == OF_NAME  ? sizeof(pair->name)
+                                       : sizeof(*pair);
+    return allowance == OF_NAME ? (const void *)pair->name : pair;
+}
+
+static uint64_t allowance_wait_us(const struct logins *logins, enum allowance allowance,
+                                  const struct pair *pair)
+{
+    size_t n;
+    const void *key = key_of(allowance, pair, &n);
+    return throttle_wait_us(logins->throttles[allowance], key, n, clock_now_us());
+}
+
+static uint64_t wait_us(struct logins *logins, const struct pair *pair)
+{
+    const uint64_t pair_us = allowance_wait_us(logins, OF_PAIR, pair);
+    if (is_familiar(logins, pair)) {
+        return pair_us;
+    }
+    const uint64_t address_us = allowance_wait_us(logins, OF_ADDRESS, pair);
+    const uint64_t attack_us = allowance_wait_us(logins, OF_PAIR_UNDER_ATTACK, pair);
+    const uint64_t longer_us = pair_us > address_us ? pair_us : address_us;
+    return attack_us > longer_us ? attack_us : longer_us;
+}
+
+static void failure_count(struct logins *logins, const struct pair *pair)
+{
+    const bool attacked = allowance_wait_us(logins, OF_NAME, pair) > 0;
+    for (enum allowance allowance = 0; allowance < ALLOWANCES_N; allowance++) {
+        size_t n;
+        const void *key = key_of(allowance, pair, &n);
+        /* An allowance that is used up does not sink further, so that no wait grows without a bound. */
+        if (allowance_wait_us(logins, allowance, pair) == 0 &&
+            (allowance != OF_PAIR_UNDER_ATTACK || attacked)) {
+            throttle_count(logins->throttles[allowance], key, n, clock_now_us());
+        }
+    }
+}
+
+/* ---- The thread ---- */
+
+static void login_return(struct login *login, enum login_result result)
+{
+    OPENSSL_cleanse(login->password, login->password_len);
+    login->result = result;
+    inbox_put_chain(login->reply, &login->item, &login->item);
+}
+
+static struct login *queue_take(struct queue *queue)
+{
+    struct login *login = queue->first;
+    if (login != NULL) {
+        queue->first = (struct login *)login->item.next;
+        queue->end = --queue->n == 0 ? &queue->first : queue->end;
+    }
+    return login;
+}
+
+/* Gives up the mutex while it hashes. */
+static enum login_result login_serve(struct logins *logins, struct login *login)
+{
+    const struct pair pair = pair_of(login);
+    login->wait_ms = login->makes_hash ? 0 : (wait_us(logins, &pair) + 999) / 1000;
+    if (login->wait_ms > 0) {
+        return LOGIN_SLOWED;
+    }
+    pthread_mutex_unlock(&logins->mutex);
+    const bool done = login->makes_hash
+                          ? password_hash(login->password, login->password_len, login->hash)
+                          : is_right(logins, login);
+    pthread_mutex_lock(&logins->mutex);
+    if (login->makes_hash) {
+        return done ? LOGIN_DONE : LOGIN_FAILED;
+    }
+    if (!done) {
+        failure_count(logins, &pair);
+        return LOGIN_WRONG;
+    }
+    const struct digest digest = digest_of(logins, &pair, sizeof(pair), "", 0);
+    *place_of(logins->pairs, &digest) = digest;
+    return LOGIN_DONE;
+}
+
+static void *logins_run(void *argument)
+{
+    struct logins *logins = argument;
+    pthread_setname_np(pthread_self(), "passwords");
+    pthread_mutex_lock(&logins->mutex);
+    for (;;) {
+        struct login *login =
+            queue_take(logins->familiar.n > 0 ? &logins->familiar : &logins->others);
+        if (login != NULL) {
+            login_return(login, logins->stopping ? LOGIN_FAILED : login_serve(logins, login));
+        } else if (logins->stopping) {
+            break;
+        } else {
+            pthread_cond_wait(&logins->changed, &logins->mutex);
+        }
+    }
+    pthread_mutex_unlock(&logins->mutex);
+    return NULL;
+}
+
+/* ---- Other threads ---- */
+
+static bool has_room(const struct queue *queue, const struct source *network)
+{
+    size_t same = 0;
+    for (const struct login *at = queue->first; at != NULL;
+         at = (const struct login *)at->item.next) {
+        const struct source other = source_network(&at->source);
+        same += memcmp(&other, network, sizeof(other)) == 0;
+    }
+    return queue->n < WAITING_MAX && same < ADDRESS_WAITING_MAX;
+}
+
+void logins_submit(struct logins *logins, struct login *login)
+{
+    const struct pair pair = pair_of(login);
+    pthread_mutex_lock(&logins->mutex);
+    struct queue *queue =
+        login->makes_hash || is_familiar(logins, &pair) ? &logins->familiar : &logins->others;
+    const uint64_t slowed_us = login->makes_hash ? 0 : wait_us(logins, &pair);
+    if (slowed_us > 0 || !has_room(queue, &pair.network)) {
+        login->wait_ms = slowed_us > 0 ? (slowed_us + 999) / 1000 : BUSY_MS;
+        login_return(login, LOGIN_SLOWED);
+    } else {
+        login->item.next = NULL;
+        *queue->end = login;
+        queue->end = (struct login **)&login->item.next;
+        queue->n++;
+        pthread_cond_signal(&logins->changed);
+    }
+    pthread_mutex_unlock(&logins->mutex);
+}
+
+static void logins_free(struct logins *logins)
+{
+    for (size_t i = 0; i < ALLOWANCES_N; i++) {
+        throttle_free(logins->throttles[i]);
+    }
+    pthread_cond_destroy(&logins->changed);
+    pthread_mutex_destroy(&logins->mutex);
+    free(logins);
+}
+
+struct logins *logins_start(void)
+{
+    struct logins *logins = calloc(1, sizeof(*logins));
+    if (logins == NULL) {
+        return NULL;
+    }
+    logins->familiar.end = &logins->familiar.first;
+    logins->others.end = &logins->others.first;
+    pthread_mutex_init(&logins->mutex, NULL);
+    pthread_cond_init(&logins->changed, NULL);
+    bool whole = RAND_bytes(logins->secret, sizeof(logins->secret)) == 1;
+    for (size_t i = 0; i < ALLOWANCES_N && whole; i++) {
+        logins->throttles[i] = throttle_new(allowances[i].burst, allowances[i].interval_us);
+        whole = logins->throttles[i] != NULL;
+    }
+    if (!whole || pthread_create(&logins->thread, NULL, logins_run, logins) != 0) {
+        logins_free(logins);
+        return NULL;
+    }
+    return logins;
+}
+
+void logins_stop(struct logins *logins)
+{
+    if (logins == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&logins->mutex);
+    logins->stopping = true;
+    pthread_cond_signal(&logins->changed);
+    pthread_mutex_unlock(&logins->mutex);
+    pthread_join(logins->thread, NULL);
+    logins_free(logins);
+}

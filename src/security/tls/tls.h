@@ -1,0 +1,62 @@
+/* This node's certificates and authorities, as contexts of OpenSSL.
+ *
+ * A thread reads the files again when they change. New connections then get new contexts, and open ones
+ * keep theirs. Files that do not fit together change nothing, and are reported in the log.
+ *
+ * A certificate is a node's if the peers' authority has signed it and it has the DNS name NAME.node.tierkv.
+ * So a client's certificate never passes for a node's, even if both come from one authority.
+ *
+ * Any thread may call these functions. In place of a struct tls they take NULL: there is no TLS. */
+#ifndef TIERKV_SECURITY_TLS_TLS_H
+#define TIERKV_SECURITY_TLS_TLS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define TLS_NODE_SUFFIX ".node.tierkv"
+#define TLS_NAMES_MAX   8
+#define TLS_NAME_BYTES  129 /* With the NUL */
+
+struct ssl_ctx_st; /* SSL_CTX */
+struct ssl_st;     /* SSL */
+struct tls;
+
+enum tls_side { TLS_CLIENTS, TLS_PEERS, TLS_SIDES };
+enum tls_mode { TLS_OFF, TLS_OPTIONAL, TLS_REQUIRED };
+enum tls_use {
+    TLS_SERVE_CLIENTS, /* Asks for a certificate of either authority, and does without */
+    TLS_SERVE_PEERS,   /* Needs a certificate of the peers' authority */
+    TLS_CALL_PEERS,    /* The same */
+};
+
+struct tls_side_options {
+    enum tls_mode mode;
+    const char *certificate, *key, *authority; /* Paths. Only the clients' authority may be empty */
+};
+
+/* Whom a certificate names. */
+struct tls_names {
+    bool is_node;
+    size_t n;
+    /* Of a node: NAME for each NAME.node.tierkv. Else the common name, then the alternative names: DNS, URI
+     * and e-mail. Names that are too long or have a NUL are left out. */
+    char names[TLS_NAMES_MAX][TLS_NAME_BYTES];
+};
+
+/* Copies the options. *ret_tls is NULL if both sides are off. 0, or -1 with one sentence that names the
+ * file and the cause. */
+int tls_open(const struct tls_side_options sides[static TLS_SIDES], struct tls **ret_tls,
+             char *error_text, size_t error_text_size);
+void tls_close(struct tls *tls);
+
+enum tls_mode tls_mode(const struct tls *tls, enum tls_side side);
+/* Valid as long as `tls`, which must not be NULL. */
+const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_side side);
+/* Whether the certificate that this node shows to its peers is that of the node with this name. */
+bool tls_is_node(struct tls *tls, const char *name);
+/* The present context, for a side that is not off. The caller has a reference: SSL_CTX_free(). */
+struct ssl_ctx_st *tls_context(struct tls *tls, enum tls_use use);
+/* Whom the other side has proved to be, after the handshake. False: nobody. */
+bool tls_names_of(struct tls *tls, struct ssl_st *connection, struct tls_names *ret_names);
+
+#endif

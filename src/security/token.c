@@ -1,0 +1,150 @@
+/* See token.h. */
+#include "security/token.h"
+
+#include "command/little_endian.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+#include <openssl/sha.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TOKEN_PREFIX    "tkv_"
+#define LOGIN_PREFIX    "tkl."
+#define PREFIX_BYTES    4
+#define SECRET_BYTES    32
+#define TIME_BYTES      8
+#define MAC_BYTES       32
+#define LOGIN_BYTES_MAX (TIME_BYTES + GRANTS_NAME_BYTES_MAX + MAC_BYTES)
+_Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
+
+/* Base64url needs no escapes in a URL or a shell. */
+static void text_write(const char *prefix, const unsigned char *bytes, size_t n, char *ret_text)
+{
+    memcpy(ret_text, prefix, PREFIX_BYTES);
+    EVP_EncodeBlock((unsigned char *)ret_text + PREFIX_BYTES, bytes, (int)n);
+    for (char *at = ret_text + PREFIX_BYTES; *at != '\0'; at++) {
+        *at = (char)(*at == '+' ? '-' : *at == '/' ? '_' : *at == '=' ? '\0' : *at);
+    }
+}
+
+bool token_base64_decode(const char *text, size_t n, unsigned char *ret_bytes, size_t size,
+                         size_t *ret_n)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    size_t written = 0;
+    unsigned bits = 0, n_bits = 0;
+    for (int i = 0; i < 2 && n > 0 && text[n - 1] == '='; i++) {
+        n--;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const char *digit = memchr(digits,
+                                   text[i] == '-'   ? '+'
+                                   : text[i] == '_' ? '/'
+                                                    : text[i],
+                                   64);
+        if (digit == NULL || (n_bits >= 2 && written == size)) {
+            return false;
+        }
+        bits = bits << 6 | (unsigned)(digit - digits);
+        n_bits += 6;
+        if (n_bits >= 8) {
+            n_bits -= 8;
+            ret_bytes[written++] = (unsigned char)(bits >> n_bits);
+            bits &= (1u << n_bits) - 1;
+        }
+    }
+    *ret_n = written;
+    return n_bits < 6 && bits == 0;
+}
+
+bool token_make(char ret_secret[static TOKEN_TEXT_BYTES])
+{
+    unsigned char secret[SECRET_BYTES];
+    if (RAND_bytes(secret, sizeof(secret)) != 1) {
+        return false;
+    }
+    text_write(TOKEN_PREFIX, secret, sizeof(secret), ret_secret);
+    return true;
+}
+
+void token_digest(const char *secret, size_t n,
+                  unsigned char ret_digest[static GRANTS_DIGEST_BYTES])
+{
+    if (SHA256((const unsigned char *)secret, n, ret_digest) == NULL) {
+        abort(); /* No other digest may stand in for it */
+    }
+}
+
+static bool login_sign(const char *key, const unsigned char *bytes, size_t n,
+                       unsigned char ret_mac[static MAC_BYTES])
+{
+    return HMAC(EVP_sha256(), key, (int)strlen(key), bytes, n, ret_mac, NULL) != NULL;
+}
+
+bool token_make_login(const struct grants_user *user, uint64_t until_ms,
+                      char ret_login[static TOKEN_TEXT_BYTES])
+{
+    unsigned char login[LOGIN_BYTES_MAX];
+    const size_t n = TIME_BYTES + strlen(user->item.name);
+    little_endian_put(login, until_ms, TIME_BYTES);
+    memcpy(login + TIME_BYTES, user->item.name, n - TIME_BYTES);
+    if (!login_sign(user->password, login, n, login + n)) {
+        return false;
+    }
+    text_write(LOGIN_PREFIX, login, n + MAC_BYTES, ret_login);
+    return true;
+}
+
+/* Does the same work whether the user exists or not. */
+static const struct grants_user *login_read(const struct grants *grants, const char *text,
+                                            size_t length, uint64_t *ret_until_ms)
+{
+    unsigned char login[LOGIN_BYTES_MAX], mac[MAC_BYTES];
+    char name[GRANTS_NAME_BYTES_MAX + 1] = "";
+    size_t n;
+    if (!token_base64_decode(text, length, login, sizeof(login), &n) ||
+        n <= TIME_BYTES + MAC_BYTES) {
+        return NULL;
+    }
+    n -= MAC_BYTES;
+    memcpy(name, login + TIME_BYTES, n - TIME_BYTES);
+    const struct grants_user *user = grants_user(grants, name);
+    const char *key = user != NULL ? user->password : "";
+    const bool is_signed =
+        login_sign(key, login, n, mac) && CRYPTO_memcmp(mac, login + n, MAC_BYTES) == 0;
+    *ret_until_ms = little_endian_get(login, TIME_BYTES);
+    return is_signed && key[0] != '\0' ? user : NULL;
+}
+
+static void identity_set(struct client_identity *identity, enum identity_kind kind,
+                         const struct grants_user *user, uint64_t proof)
+{
+    identity->kind = kind;
+    identity->proof = proof;
+    memcpy(identity->name, user->item.name, strlen(user->item.name) + 1);
+}
+
+uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
+                        struct client_identity *identity)
+{
+    *identity = (struct client_identity){.kind = IDENTITY_WRONG, .trusted = identity->trusted};
+    if (n > PREFIX_BYTES && memcmp(text, LOGIN_PREFIX, PREFIX_BYTES) == 0) {
+        uint64_t until_ms = 0;
+        const struct grants_user *user =
+            login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &until_ms);
+        if (user != NULL && now_ms < until_ms) {
+            identity_set(identity, IDENTITY_PASSWORD, user, user->password_id);
+        }
+        return until_ms;
+    }
+    unsigned char digest[GRANTS_DIGEST_BYTES];
+    token_digest(text, n, digest);
+    const struct grants_token_place *place = grants_token(grants, digest);
+    if (place != NULL) {
+        identity_set(identity, IDENTITY_TOKEN, place->user, grants_token_id(place->token));
+    }
+    return UINT64_MAX;
+}

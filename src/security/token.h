@@ -1,0 +1,31 @@
+/* What a client shows instead of a password. Any thread.
+ *
+ * - A token is a secret of which the grants hold the digest. It lasts until it is removed.
+ * - A login is "tkl." and, in base64url: when it ends, the user's name, and an HMAC of both. The key is the
+ *   hash of the user's password. So all nodes accept it, and a new password ends it. */
+#ifndef TIERKV_SECURITY_TOKEN_H
+#define TIERKV_SECURITY_TOKEN_H
+
+#include "grants/authorize.h"
+
+#define TOKEN_BYTES_MIN  32 /* Of a secret that somebody brings along */
+#define TOKEN_TEXT_BYTES 256
+
+/* A new secret, with a NUL. False: there are no random numbers. */
+bool token_make(char ret_secret[static TOKEN_TEXT_BYTES]);
+void token_digest(const char *secret, size_t n,
+                  unsigned char ret_digest[static GRANTS_DIGEST_BYTES]);
+/* The user must have a password. `until_ms` is Unix time. False: out of memory. */
+bool token_make_login(const struct grants_user *user, uint64_t until_ms,
+                      char ret_login[static TOKEN_TEXT_BYTES]);
+
+/* Takes any bytes, and sets all of the identity but `trusted`: its kind is IDENTITY_WRONG unless they are a
+ * token or a login. Returns until when the identity holds at most, in Unix time. */
+uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
+                        struct client_identity *identity);
+
+/* Decodes base64 in either alphabet, with or without padding. False: it is none, or longer than `size`. */
+bool token_base64_decode(const char *text, size_t n, unsigned char *ret_bytes, size_t size,
+                         size_t *ret_n);
+
+#endif
