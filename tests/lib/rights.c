@@ -1,0 +1,108 @@
+/* See rights.h: users and their requests. rights_probes.c has the probes. */
+#include "lib/rights.h"
+
+#include "lib/test.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FIELDS_MAX 4
+
+char *rights_quoted(const char *text)
+{
+    char *copy = text != NULL ? strdup(text) : NULL;
+    for (char *at = copy; at != NULL && (at = strchr(at, '\'')) != NULL;) {
+        *at = '"';
+    }
+    return copy;
+}
+
+void rights_http(const char *token, struct http_request request, struct http_answer *ret_answer)
+{
+    char field[1024];
+    if (token != NULL) {
+        size_t n = 0;
+        while (n < FIELDS_MAX - 1 && request.headers[n] != NULL) {
+            n++;
+        }
+        assert_null(request.headers[n]);
+        snprintf(field, sizeof(field), "Authorization: Bearer %s", token);
+        request.headers[n] = field;
+    }
+    http_run(&request, ret_answer);
+}
+
+long rights_status(const char *token, struct http_request request)
+{
+    struct http_answer answer;
+    rights_http(token, request, &answer);
+    http_free(&answer);
+    return answer.status;
+}
+
+/* Returns the answer's JSON, or NULL if it has none. */
+static json_t *root_ask(const struct rights *rights, const char *method, const char *path,
+                        const char *body)
+{
+    char *text = rights_quoted(body);
+    struct http_answer answer;
+    rights_http(rights->root,
+                (struct http_request){
+                    .address = rights->address, .method = method, .path = path, .body = text},
+                &answer);
+    free(text);
+    if (answer.status != 200) {
+        fail_msg("%s %s: %ld %s", method, path, answer.status, answer.body);
+    }
+    json_t *json = json_loads(answer.body, 0, NULL);
+    http_free(&answer);
+    return json;
+}
+
+void rights_do(const struct rights *rights, const char *method, const char *path, const char *body)
+{
+    json_decref(root_ask(rights, method, path, body));
+}
+
+/* Adds a user without roles, and returns its token. */
+static const char *user_add(struct rights *rights, const char *name)
+{
+    assert_true(rights->n_users < RIGHTS_USERS_MAX);
+    char path[128], *token = rights->users[rights->n_users].token;
+    snprintf(rights->users[rights->n_users].name, sizeof(rights->users[0].name), "%s", name);
+    rights->n_users++;
+    snprintf(path, sizeof(path), "/users/%s", name);
+    rights_do(rights, "PUT", path, "{}");
+    snprintf(path, sizeof(path), "/users/%s/tokens", name);
+    json_t *json = root_ask(rights, "POST", path, "{}");
+    assert_true(json_is_string(json_object_get(json, "token")));
+    snprintf(token, RIGHTS_TOKEN_BYTES, "%s", json_string_value(json_object_get(json, "token")));
+    json_decref(json);
+    return token;
+}
+
+void rights_open(struct rights *rights, const char *address)
+{
+    *rights = (struct rights){.address = address};
+    rights->root = user_add(rights, GRANTS_ROOT);
+    rights_do(rights, "PUT", "/users/root/roles/root", NULL);
+    rights_do(rights, "PUT", "/auth", "{'enabled':true}");
+}
+
+const char *rights_user(struct rights *rights, const char *name, const char *role)
+{
+    char path[192];
+    snprintf(path, sizeof(path), "/roles/%s", name);
+    rights_do(rights, "PUT", path, role);
+    for (size_t i = 0; i < rights->n_users; i++) {
+        if (strcmp(rights->users[i].name, name) == 0) {
+            return rights->users[i].token;
+        }
+    }
+    const char *token = user_add(rights, name);
+    snprintf(path, sizeof(path), "/users/%s/roles/%s", name, name);
+    rights_do(rights, "PUT", path, NULL);
+    return token;
+}
