@@ -205,6 +205,9 @@ foreach(source ${integration_sources})
   endif()
   add_executable(integration_${name} ${source})
   target_link_libraries(integration_${name} PRIVATE testlib tierkv_client)
+  if(name MATCHES "rights_test$") # They compare their probes with the tables of the APIs
+    target_link_libraries(integration_${name} PRIVATE ${libs_api})
+  endif()
   target_compile_options(integration_${name} PRIVATE ${test_code_options})
   target_compile_definitions(integration_${name} PRIVATE TIERKVD_PATH="$<TARGET_FILE:tierkvd>"
                              TIERKV_PATH="$<TARGET_FILE:tierkv>"

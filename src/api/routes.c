@@ -1,6 +1,7 @@
 /* See routes.h. */
 #include "api/routes.h"
 
+#include "api/access/access.h"
 #include "api/consul/consul.h"
 #include "api/consul/rights.h"
 #include "api/etcd/etcd.h"
@@ -43,6 +44,10 @@ static const struct route routes[] = {
     {"/readyz", "GET, HEAD", readyz_endpoint},
     {"/leader", "GET, HEAD", leader_endpoint},
     {"/transfer", "POST", transfer_endpoint},
+    {"/auth", "GET, HEAD, PUT", auth_endpoint},
+    {"/login", "POST", login_endpoint},
+    {"/whoami", "GET, HEAD", whoami_endpoint},
+    {"/whoami/password", "PUT", own_password_endpoint},
     {"/tiers", "GET, HEAD", tiers_endpoint},
     {"/tiers/curve", "GET, HEAD", tiers_curve_endpoint},
     {"/tiers/cost", "GET, HEAD", tiers_cost_endpoint},
@@ -56,6 +61,13 @@ static const struct route_rights *rights_of(const char *path, size_t length)
     return consul_has_path(path, length) ? &consul_rights
            : etcd_has_path(path, length) ? &etcd_rights
                                          : &native_rights;
+}
+
+/* Whether the path is this one, or below it. */
+static bool is_within(const char *path, size_t length, const char *folder)
+{
+    const size_t n = strlen(folder);
+    return length >= n && memcmp(path, folder, n) == 0 && (length == n || path[n] == '/');
 }
 
 static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
@@ -76,7 +88,7 @@ static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, siz
         list_endpoint(req, loop);
         return;
     }
-    if (length >= 4 && memcmp(path, "/key", 4) == 0 && (length == 4 || path[4] == '/')) {
+    if (is_within(path, length, "/key")) {
         key_endpoint(req, loop, path + 4, length - 4);
         return;
     }
@@ -88,7 +100,7 @@ static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, siz
         }
         return;
     }
-    if (length >= 6 && memcmp(path, "/lease", 6) == 0 && (length == 6 || path[6] == '/')) {
+    if (is_within(path, length, "/lease")) {
         lease_endpoint(req, loop, path + 6, length - 6);
         return;
     }
@@ -98,6 +110,14 @@ static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, siz
     }
     if (length > 9 && memcmp(path, "/members/", 9) == 0) {
         member_endpoint(req, loop, path + 9, length - 9);
+        return;
+    }
+    if (is_within(path, length, "/users")) {
+        users_endpoint(req, loop, path + 6, length - 6);
+        return;
+    }
+    if (is_within(path, length, "/roles")) {
+        roles_endpoint(req, loop, path + 6, length - 6);
         return;
     }
     for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {

@@ -146,7 +146,7 @@ static bool is_written(const struct audit_change *last, const struct audit_chang
 void audit_change(struct audit *audit, const struct audit_change *change,
                   struct command_view command)
 {
-    if (audit == NULL || is_written(&audit->last, change)) {
+    if (audit == NULL || change->cluster_id == 0 || is_written(&audit->last, change)) {
         return;
     }
     struct audit_event event = {

@@ -203,9 +203,9 @@ static void *logins_run(void *argument)
     struct logins *logins = argument;
     pthread_setname_np(pthread_self(), "passwords");
     pthread_mutex_lock(&logins->mutex);
-    for (;;) {
-        struct login *login =
-            queue_take(logins->familiar.n > 0 ? &logins->familiar : &logins->others);
+    for (bool familiar_first = true;; familiar_first = !familiar_first) {
+        const bool familiar = familiar_first ? logins->familiar.n > 0 : logins->others.n == 0;
+        struct login *login = queue_take(familiar ? &logins->familiar : &logins->others);
         if (login != NULL) {
             login_return(login, logins->stopping ? LOGIN_FAILED : login_serve(logins, login));
         } else if (logins->stopping) {

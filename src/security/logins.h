@@ -8,7 +8,7 @@
  *                              waits a minute
  *
  * So an address that has not failed always gets its try. An address from which a user has logged in is bound
- * only by the first allowance for that user, and its checks come first. Names that do not exist count like
+ * only by the first allowance for that user, and has a queue of its own kind. Names that do not exist count like
  * others, and take as long. A password that was right is remembered by a keyed digest, and needs no second
  * hash. */
 #ifndef TIERKV_SECURITY_LOGINS_H

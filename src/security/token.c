@@ -127,11 +127,16 @@ static void identity_set(struct client_identity *identity, enum identity_kind ki
     memcpy(identity->name, user->item.name, strlen(user->item.name) + 1);
 }
 
+bool token_is_login(const char *text, size_t n)
+{
+    return n > PREFIX_BYTES && memcmp(text, LOGIN_PREFIX, PREFIX_BYTES) == 0;
+}
+
 uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
                         struct client_identity *identity)
 {
     *identity = (struct client_identity){.kind = IDENTITY_WRONG, .trusted = identity->trusted};
-    if (n > PREFIX_BYTES && memcmp(text, LOGIN_PREFIX, PREFIX_BYTES) == 0) {
+    if (token_is_login(text, n)) {
         uint64_t until_ms = 0;
         const struct grants_user *user =
             login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &until_ms);

@@ -19,6 +19,8 @@ void token_digest(const char *secret, size_t n,
 bool token_make_login(const struct grants_user *user, uint64_t until_ms,
                       char ret_login[static TOKEN_TEXT_BYTES]);
 
+/* Whether it has the form of a login. */
+bool token_is_login(const char *text, size_t n);
 /* Takes any bytes, and sets all of the identity but `trusted`: its kind is IDENTITY_WRONG unless they are a
  * token or a login. Returns until when the identity holds at most, in Unix time. */
 uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,

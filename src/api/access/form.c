@@ -1,0 +1,131 @@
+/* See form.h. No message repeats a value of the body, which may be a password. */
+#include "api/access/form.h"
+
+#include "security/password.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define BODY_BYTES_MAX (1u << 20)
+#define BOM            "\xef\xbb\xbf"
+
+bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
+{
+    char message[256];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof(message), format, arguments);
+    va_end(arguments);
+    respond_error(req, loop, 400, "invalid_body", message, OUTCOME_NOT_APPLIED);
+    return false;
+}
+
+bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
+                    struct form_path *ret_path)
+{
+    const char *end = path + length - (length > 0 && path[length - 1] == '/');
+    ret_path->n = 0;
+    while (path < end) {
+        const char *next = memchr(path + 1, '/', (size_t)(end - path - 1));
+        const size_t n = (size_t)((next != NULL ? next : end) - path - 1);
+        char *part = h2o_mem_alloc_pool(&req->pool, n + 1);
+        const long decoded = uri_decode(path + 1, n, part);
+        if (ret_path->n == FORM_PARTS_MAX || decoded < 0 ||
+            !grants_name_valid(part, (size_t)decoded)) {
+            respond_error(
+                req, loop, 400, "invalid_name",
+                "a name has 1 to 128 bytes of UTF-8 without control characters; write a / "
+                "in it as %2F",
+                OUTCOME_NOT_APPLIED);
+            return false;
+        }
+        part[decoded] = '\0';
+        ret_path->parts[ret_path->n++] = part;
+        path += 1 + n;
+    }
+    return true;
+}
+
+bool form_is_taken(h2o_req_t *req, struct loop *loop, const char *methods)
+{
+    if (!form_method_is(req, methods)) {
+        respond_not_allowed(req, loop, methods);
+        return false;
+    }
+    if (req->query_at != SIZE_MAX && req->query_at + 1 < req->path.len) {
+        respond_error(req, loop, 400, "invalid_query",
+                      "this path takes no parameters: send a JSON object as the body",
+                      OUTCOME_NOT_APPLIED);
+        return false;
+    }
+    return true;
+}
+
+bool form_members_check(h2o_req_t *req, struct loop *loop, const json_t *object, const char *place,
+                        const char *members)
+{
+    if (!json_is_object(object)) {
+        return form_refuse(req, loop, "%s must be an object", place);
+    }
+    json_t *walked = (json_t *)(uintptr_t)object;
+    for (void *at = json_object_iter(walked); at != NULL; at = json_object_iter_next(walked, at)) {
+        const char *name = json_object_iter_key(at);
+        if (!gate_method_is_in(h2o_iovec_init(name, strlen(name)), members)) {
+            return form_refuse(req, loop, "%s has the member \"%.40s\"; known are: %s", place, name,
+                               members);
+        }
+    }
+    return true;
+}
+
+static void body_dispose(void *pointer)
+{
+    json_decref(*(json_t **)pointer);
+}
+
+json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members)
+{
+    h2o_iovec_t text = req->entity;
+    if (text.len > BODY_BYTES_MAX) {
+        respond_error(req, loop, 413, "body_too_large", "the body may have 1 MiB",
+                      OUTCOME_NOT_APPLIED);
+        return NULL;
+    }
+    if (text.len >= strlen(BOM) && memcmp(text.base, BOM, strlen(BOM)) == 0) {
+        text = h2o_iovec_init(text.base + strlen(BOM), text.len - strlen(BOM));
+    }
+    json_error_t error = {0};
+    json_t **body = h2o_mem_alloc_shared(&req->pool, sizeof(*body), body_dispose);
+    *body = text.len == 0
+                ? json_object()
+                : json_loadb(text.base, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    if (*body == NULL) {
+        const char *near = strstr(error.text, " near ");
+        form_refuse(req, loop, "the body is no JSON object: %.*s at line %d, column %d",
+                    near != NULL ? (int)(near - error.text) : JSON_ERROR_TEXT_LENGTH, error.text,
+                    error.line, error.column);
+        return NULL;
+    }
+    return form_members_check(req, loop, *body, "the body", members) ? *body : NULL;
+}
+
+bool form_password(h2o_req_t *req, struct loop *loop, const json_t *body, h2o_iovec_t *ret_password)
+{
+    *ret_password = form_text(json_object_get(body, "password"));
+    return (ret_password->len > 0 && ret_password->len <= PASSWORD_BYTES_MAX) ||
+           form_refuse(req, loop, "password must be a text of 1 to %d bytes", PASSWORD_BYTES_MAX);
+}
+
+bool form_star(h2o_req_t *req, struct loop *loop, const h2o_token_t *field, bool *ret_has)
+{
+    const ssize_t at = h2o_find_header(&req->headers, field, -1);
+    *ret_has = at != -1;
+    if (at == -1 || h2o_memis(req->headers.entries[at].value.base,
+                              req->headers.entries[at].value.len, H2O_STRLIT("*"))) {
+        return true;
+    }
+    respond_error(req, loop, 400, "invalid_header",
+                  "users and roles have no ETag: If-Match and If-None-Match take only *",
+                  OUTCOME_NOT_APPLIED);
+    return false;
+}

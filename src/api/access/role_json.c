@@ -1,0 +1,232 @@
+/* See role_json.h. Each grant is a range. An answer names it as a key or a prefix if it is one, so that it
+ * can be sent back as it came. */
+#include "api/access/role_json.h"
+
+#include "http/base64.h"
+
+#include <stdio.h>
+
+#define NAME_BYTES_MAX (GRANTS_BOUND_BYTES_MAX - 1)
+#define GRANT_MEMBERS                                                                              \
+    "allow, prefix, key, from, to, service, service_prefix, prefix_base64, key_base64, "           \
+    "from_base64, to_base64"
+
+enum form { ONE, PREFIX, RANGE };
+
+static const struct {
+    const char *member;
+    enum grant_space space;
+    enum form form;
+} forms[] = {
+    {"key", GRANT_KEYS, ONE},
+    {"prefix", GRANT_KEYS, PREFIX},
+    {"from", GRANT_KEYS, RANGE},
+    {"service", GRANT_SERVICES, ONE},
+    {"service_prefix", GRANT_SERVICES, PREFIX},
+};
+#define FORMS_N (sizeof(forms) / sizeof(forms[0]))
+
+/* ---- Writing ---- */
+
+static json_t *rights_write(unsigned rights)
+{
+    json_t *list = json_array();
+    for (; rights != 0; rights &= rights - 1) {
+        json_array_append_new(list, json_string(right_name(rights)));
+    }
+    return list;
+}
+
+static int bytes_write(json_t *object, const char *member, const unsigned char *bytes, size_t n)
+{
+    json_t *text = json_stringn((const char *)bytes, n);
+    if (text != NULL) {
+        return json_object_set_new(object, member, text);
+    }
+    char name[32], encoded[GRANTS_BOUND_BYTES_MAX * 4 / 3 + 8];
+    snprintf(name, sizeof(name), "%s_base64", member);
+    return json_object_set_new(object, name,
+                               json_stringn(encoded, h2o_base64_encode(encoded, bytes, n, 0)));
+}
+
+static enum form form_of(const struct grant *grant)
+{
+    unsigned char end[GRANTS_BOUND_BYTES_MAX];
+    const size_t end_len = grants_prefix_end(grant->from, grant->from_len, end);
+    if (grants_compare(end, end_len, grant->to, grant->to_len) == 0) {
+        return PREFIX;
+    }
+    return grant->to_len == grant->from_len + 1 && grant->to[grant->from_len] == '\0' &&
+                   memcmp(grant->to, grant->from, grant->from_len) == 0
+               ? ONE
+               : RANGE;
+}
+
+static json_t *grant_write(const struct grant *grant)
+{
+    const enum form form = form_of(grant);
+    const char *member = "from";
+    for (size_t i = 0; i < FORMS_N; i++) {
+        member = forms[i].space == grant->space && forms[i].form == form ? forms[i].member : member;
+    }
+    json_t *object = json_object();
+    if (bytes_write(object, member, grant->from, grant->from_len) != 0 ||
+        (form == RANGE && grant->to_len > 0 &&
+         bytes_write(object, "to", grant->to, grant->to_len) != 0) ||
+        json_object_set_new(object, "allow", rights_write(grant->rights)) != 0) {
+        json_decref(object);
+        return NULL;
+    }
+    return object;
+}
+
+json_t *role_json_write(const struct grants_role *role)
+{
+    json_t *grants = json_array();
+    for (size_t i = 0; i < role->n_grants; i++) {
+        if (json_array_append_new(grants, grant_write(&role->grants[i])) != 0) {
+            json_decref(grants);
+            return NULL;
+        }
+    }
+    const bool is_root = strcmp(role->item.name, GRANTS_ROOT) == 0;
+    return json_pack("{ss so so}", "name", role->item.name, "allow",
+                     rights_write(is_root ? RIGHT_ADMIN : role->rights), "grants", grants);
+}
+
+/* ---- Reading ---- */
+
+/* False: the list has something else than names of `known`. */
+static bool rights_read(const json_t *list, unsigned known, unsigned *ret_rights)
+{
+    *ret_rights = 0;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const h2o_iovec_t name = form_text(json_array_get(list, i));
+        unsigned left = known;
+        while (left != 0 &&
+               !h2o_memis(name.base, name.len, right_name(left), strlen(right_name(left)))) {
+            left &= left - 1;
+        }
+        if (left == 0) {
+            return false;
+        }
+        *ret_rights |= left & -left;
+    }
+    return list == NULL || json_is_array(list);
+}
+
+/* A copy of the member or its twin in base64, with a NUL behind it. No base: it has neither. False: it is
+ * not valid. */
+static bool bytes_read(h2o_mem_pool_t *pool, const json_t *object, const char *member,
+                       size_t bytes_max, h2o_iovec_t *ret_bytes)
+{
+    char name[32];
+    snprintf(name, sizeof(name), "%s_base64", member);
+    const json_t *plain = json_object_get(object, member), *encoded = json_object_get(object, name);
+    const json_t *given = plain != NULL ? plain : encoded;
+    *ret_bytes = (h2o_iovec_t){0};
+    if (given == NULL) {
+        return true;
+    }
+    if (!json_is_string(given) || (plain != NULL && encoded != NULL)) {
+        return false;
+    }
+    h2o_iovec_t bytes = h2o_strdup(pool, json_string_value(given), json_string_length(given));
+    if (encoded != NULL && !base64_decode_in_place(bytes.base, bytes.len, &bytes.len)) {
+        return false;
+    }
+    bytes.base[bytes.len] = '\0';
+    *ret_bytes = bytes;
+    return bytes.len <= bytes_max;
+}
+
+/* Returns what is wrong; NULL: nothing. */
+static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct grant *grant)
+{
+    h2o_iovec_t from = {0}, to;
+    size_t chosen = 0, n = 0;
+    bool valid = bytes_read(pool, object, "to", GRANTS_BOUND_BYTES_MAX, &to);
+    for (size_t i = 0; i < FORMS_N && valid; i++) {
+        h2o_iovec_t bytes;
+        valid = bytes_read(pool, object, forms[i].member, NAME_BYTES_MAX, &bytes);
+        if (bytes.base != NULL) {
+            from = bytes;
+            chosen = i;
+            n++;
+        }
+    }
+    if (!valid) {
+        return "has a name that is no text of at most 511 bytes";
+    }
+    const enum form form = forms[chosen].form;
+    if (n != 1 || (to.base != NULL && form != RANGE) || (form == ONE && from.len == 0)) {
+        return "needs one of prefix, key, from (with or without to), service and service_prefix";
+    }
+    if (forms[chosen].space == GRANT_SERVICES) {
+        h2o_strtolower(from.base, from.len); /* Their names are equal whatever the case */
+    }
+    if (form == ONE) {
+        to = h2o_iovec_init(from.base, from.len + 1);
+    } else if (form == PREFIX) {
+        to.base = h2o_mem_alloc_pool(pool, from.len + 1);
+        to.len = grants_prefix_end(from.base, from.len, (unsigned char *)to.base);
+    }
+    *grant = (struct grant){.space = forms[chosen].space,
+                            .from = (unsigned char *)from.base,
+                            .from_len = from.len,
+                            .to = (unsigned char *)to.base,
+                            .to_len = to.len};
+    return to.len == 0 || grants_compare(from.base, from.len, to.base, to.len) < 0
+               ? NULL
+               : "is empty: to must come after from";
+}
+
+static bool grant_read(h2o_req_t *req, struct loop *loop, const json_t *object, size_t i,
+                       bool needs_rights, struct grant *grant)
+{
+    char place[32];
+    snprintf(place, sizeof(place), "grants[%zu]", i);
+    if (!form_members_check(req, loop, object, place, GRANT_MEMBERS)) {
+        return false;
+    }
+    const char *fault = range_read(&req->pool, object, grant);
+    if (fault != NULL) {
+        return form_refuse(req, loop, "%s %s", place, fault);
+    }
+    const bool of_keys = grant->space == GRANT_KEYS;
+    if (!rights_read(json_object_get(object, "allow"),
+                     of_keys ? RIGHTS_ON_KEYS : RIGHT_READ | RIGHT_WRITE, &grant->rights) ||
+        (needs_rights && grant->rights == 0)) {
+        return form_refuse(req, loop, "%s.allow must be a list of %s", place,
+                           of_keys ? "read, write, watch and lock" : "read and write");
+    }
+    return true;
+}
+
+bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *change)
+{
+    const json_t *body = form_body(req, loop, "allow, grants, name");
+    if (body == NULL) {
+        return false;
+    }
+    const json_t *list = json_object_get(body, "grants");
+    if (!rights_read(json_object_get(body, "allow"), RIGHTS_ON_CLUSTER, &change->rights)) {
+        return form_refuse(req, loop,
+                           "allow must be a list of monitor, join and admin; rights on keys stand "
+                           "in grants");
+    }
+    change->n_grants = json_array_size(list);
+    if ((list != NULL && !json_is_array(list)) || change->n_grants > GRANTS_ROLE_GRANTS_MAX) {
+        return form_refuse(req, loop, "grants must be a list of at most %d objects",
+                           GRANTS_ROLE_GRANTS_MAX);
+    }
+    struct grant *grants = h2o_mem_alloc_pool(&req->pool, (change->n_grants + 1) * sizeof(*grants));
+    change->grants = grants;
+    for (size_t i = 0; i < change->n_grants; i++) {
+        if (!grant_read(req, loop, json_array_get(list, i), i, change->verb != GRANTS_ROLE_REVOKE,
+                        &grants[i])) {
+            return false;
+        }
+    }
+    return true;
+}
