@@ -38,6 +38,9 @@ struct cli {
     const char *delimiter, *exec;
     const char *from_etcd, *from_consul, *only, *user, *password_file; /* Of import */
     bool follow, delete, skip;
+    const char *folder; /* Of certificates */
+    uint64_t days;
+    bool renew;
     enum tierkv_level level;
     struct tierkv_client *client;
 };
@@ -50,6 +53,7 @@ struct cli_verb {
     int (*run)(struct cli *cli, char **arguments, int n);
     const char *details; /* For its own help: paragraphs, after the options; may be NULL */
     bool has_command;    /* Everything from the first argument on is taken as it stands */
+    bool is_local;       /* It needs no client */
 };
 /* Ends with an entry whose name is NULL. Before that come those that nobody types: they have no help. */
 extern const struct cli_verb cli_verbs[];
@@ -60,6 +64,7 @@ const struct cli_verb *cli_verb_find(const char *name);
 int cli_report(const struct cli *cli, int error);
 
 int cli_run_backup(struct cli *cli, char **arguments, int n);
+int cli_run_certificates(struct cli *cli, char **arguments, int n);
 int cli_run_delete(struct cli *cli, char **arguments, int n);
 int cli_run_diff(struct cli *cli, char **arguments, int n);
 int cli_run_export(struct cli *cli, char **arguments, int n);

@@ -30,7 +30,9 @@ static void print_usage(FILE *out)
           "Commands:\n",
           out);
     for (const struct cli_verb *verb = cli_verbs; verb->help != NULL; verb++) {
-        fprintf(out, "  %-9s%-17s%s\n", verb->name, verb->arguments, verb->help);
+        char usage[64];
+        snprintf(usage, sizeof(usage), "%-8s %s", verb->name, verb->arguments);
+        fprintf(out, "  %-26s%s\n", usage, verb->help);
     }
     fputs("\ntierkv COMMAND --help explains a command and its options. All commands take these:\n",
           out);
@@ -139,12 +141,16 @@ int main(int argc, char **argv)
     const char *endpoints = getenv("TIERKV_ENDPOINTS");
     struct cli cli = {.endpoints = endpoints != NULL && *endpoints != '\0' ? endpoints
                                                                            : CLI_ENDPOINTS_DEFAULT,
-                      .timeout_ms = 5000};
+                      .timeout_ms = 5000,
+                      .folder = "certificates"};
     const struct cli_verb *verb = NULL;
     int first = 0;
     int code = command_line_read(&cli, argc, argv, &verb, &first);
     if (code >= 0 || verb == NULL) {
         return code;
+    }
+    if (verb->is_local) {
+        return verb->run(&cli, argv + first, argc - first);
     }
     struct tierkv_client_options options = {.endpoints = cli.endpoints,
                                             .timeout_ms = (uint32_t)cli.timeout_ms};

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OPTIONS_MAX 48
 #define HELP_COLUMN 25
 #define HELP_WIDTH  54
 
@@ -99,6 +98,12 @@ static const struct cli_option options[] = {
      "if the old member is alive."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "import",
      "Delete keys even if the source shows none at all."},
+    {"folder", 0, "FOLDER", KIND_TEXT, AT(folder), "certificates",
+     "Where the authority and all certificates are; else ./certificates."},
+    {"days", 0, "N", KIND_NUMBER, AT(days), "certificates",
+     "Lifetime; else 3650 for the authority, and 730 for nodes and clients."},
+    {"renew", 0, NULL, KIND_FLAG, AT(renew), "certificates",
+     "Replace the key and certificate of a node or client. Without HOST a node keeps its hosts."},
 };
 
 #define OPTIONS_N (sizeof(options) / sizeof(options[0]))

@@ -104,6 +104,18 @@ static const char backup_details[] =
     "run it again: it goes on, unless the server has given up the snapshot (setting\n"
     "backup-keep). Then it begins again. With - the backup goes to standard output.\n";
 
+static const char certificates_details[] =
+    "  certificates init      Make an authority: ca.pem, and the secret ca.key.\n"
+    "  certificates node NAME [HOST]...\n"
+    "                         Make NAME.pem and NAME.key for the node with this --node-id.\n"
+    "                         HOST is each DNS name or IP address by which clients and\n"
+    "                         other nodes reach it. NAME and loopback are always included.\n"
+    "  certificates client NAME\n"
+    "                         Make NAME.pem and NAME.key for the user NAME. The client\n"
+    "                         root has all rights until the cluster has an administrator.\n"
+    "\n"
+    "No server is asked. A certificate that was replaced stays valid until its end.\n";
+
 #define VERB(verb, usage, least, most, function, ...)                                              \
     {                                                                                              \
         .name = verb, .arguments = usage, .n_least = least, .n_most = most, .run = function,       \
@@ -139,6 +151,9 @@ const struct cli_verb cli_verbs[] = {
          "List the members of the cluster, or change them.", .details = members_details),
     VERB("backup", "FILE", 1, 1, cli_run_backup, "Store the whole state of the cluster in a file.",
          .details = backup_details),
+    VERB("certificates", "ACTION", 1, INT_MAX, cli_run_certificates,
+         "Make an authority, and certificates for TLS.", .details = certificates_details,
+         .is_local = true),
     {.name = "complete",
      .n_least = 3,
      .n_most = INT_MAX,
