@@ -53,9 +53,25 @@
     X(METRIC_LOGINS_WRONG, "tierkv_logins_total{result=\"wrong\"}", "Passwords checked")           \
     X(METRIC_LOGINS_SLOWED, "tierkv_logins_total{result=\"slowed\"}", "Passwords checked")         \
     X(METRIC_AUDIT_LOST, "tierkv_audit_lines_lost_total", "Lines that the audit log has not got")  \
+    X(METRIC_TLS_RELOADS_OK, "tierkv_tls_reloads_total{result=\"ok\"}", METRIC_RELOADS_HELP)       \
+    X(METRIC_TLS_RELOADS_FAILED, "tierkv_tls_reloads_total{result=\"failed\"}",                    \
+      METRIC_RELOADS_HELP)                                                                         \
+    X(METRIC_HANDSHAKES_OK, "tierkv_tls_handshakes_total{result=\"ok\"}", METRIC_HANDSHAKES_HELP)  \
+    X(METRIC_HANDSHAKES_RESUMED, "tierkv_tls_handshakes_total{result=\"resumed\"}",                \
+      METRIC_HANDSHAKES_HELP)                                                                      \
+    X(METRIC_HANDSHAKES_FAILED, "tierkv_tls_handshakes_total{result=\"failed\"}",                  \
+      METRIC_HANDSHAKES_HELP)                                                                      \
+    X(METRIC_HANDSHAKES_ABANDONED, "tierkv_tls_handshakes_total{result=\"abandoned\"}",            \
+      METRIC_HANDSHAKES_HELP)                                                                      \
+    X(METRIC_HANDSHAKES_REFUSED, "tierkv_tls_handshakes_total{result=\"refused\"}",                \
+      METRIC_HANDSHAKES_HELP)                                                                      \
+    X(METRIC_HANDSHAKES_SLOWED, "tierkv_tls_handshakes_slowed_total",                              \
+      "Handshakes that had to wait because their address began too many")                          \
     X(METRIC_DNS_QUERIES_UDP, "tierkv_dns_queries_total{protocol=\"udp\"}",                        \
       "DNS queries received")                                                                      \
     X(METRIC_DNS_QUERIES_TCP, "tierkv_dns_queries_total{protocol=\"tcp\"}", "DNS queries received")
+#define METRIC_RELOADS_HELP    "Times that changed certificates, keys or authorities were read"
+#define METRIC_HANDSHAKES_HELP "TLS handshakes of clients"
 
 /* Latencies in seconds. The buckets are powers of two from 1 us to 16 s. Names may have a label. */
 #define METRICS_HISTOGRAMS(X)                                                                      \

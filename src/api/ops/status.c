@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "http/respond.h"
+#include "security/tls/tls.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -170,6 +171,7 @@ void metrics_endpoint(h2o_req_t *req, struct loop *loop)
     render_raft(&text, &status);
     render_obstacles(&text, &status);
     render_history(&text, &status);
+    tls_metrics_render(loop->server->options.tls, &text);
     metrics_render_one(&text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
                        (double)atomic_load(&loop->server->waiters));
     metrics_render_one(&text, "tierkv_log_lines_dropped_total", "counter",

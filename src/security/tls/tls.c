@@ -1,20 +1,347 @@
-/* See tls.h. */
+/* See tls.h. The thread looks at the files a few times a second, which works with every file system and every
+ * way to replace a file. It reads them once they have rested between two looks. */
 #include "security/tls/tls.h"
 
-#include <stdio.h>
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "security/tls/context.h"
+#include "security/tls/expiry.h"
+#include "security/tls/names.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define LOOK_MS  250
+#define RETRY_MS 2000 /* Files may become good without a change: a certificate's time comes */
+#define DAY_MS   (UINT64_C(24) * 3600 * 1000)
+
+enum { FILE_CERTIFICATE, FILE_KEY, FILE_AUTHORITY, FILES_OF_SIDE };
+
+/* Changes whenever one of the files does. */
+struct stamp {
+    int64_t files[TLS_SIDES][FILES_OF_SIDE][5];
+};
+
+struct tls {
+    struct tls_side_options sides[TLS_SIDES];
+    char *paths[TLS_SIDES][FILES_OF_SIDE];
+    pthread_t thread;
+    bool has_thread;
+
+    pthread_mutex_t mutex; /* The thread alone changes the next two, and reads them without it */
+    struct material material;
+    SSL_CTX *contexts[TLS_USES];
+    pthread_cond_t wake;
+    bool stopping;
+
+    /* The thread's own */
+    struct stamp seen, tried;
+    struct tls_problem problem; /* Of the last try; empty if it was good */
+    uint64_t retry_ms, renew_ms;
+    uint64_t warn_ms[TLS_SIDES][FILES_OF_SIDE];
+};
+
+/* ---- Reading ---- */
+
+static void stamp_take(const struct tls *tls, struct stamp *ret_stamp)
+{
+    for (size_t side = 0; side < TLS_SIDES; side++) {
+        for (size_t file = 0; file < FILES_OF_SIDE; file++) {
+            struct stat status;
+            if (stat(tls->paths[side][file], &status) != 0) {
+                status = (struct stat){0};
+            }
+            const int64_t facts[] = {(int64_t)status.st_dev, (int64_t)status.st_ino, status.st_size,
+                                     status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
+            memcpy(ret_stamp->files[side][file], facts, sizeof(facts));
+        }
+    }
+}
+
+/* Puts contexts of this material in use, all or none. */
+static int contexts_renew(struct tls *tls, const struct material *material,
+                          struct tls_problem *problem)
+{
+    SSL_CTX *contexts[TLS_USES] = {0};
+    bool ok = true;
+    for (enum tls_use use = 0; ok && use < TLS_USES; use++) {
+        const struct tls_side_options *side = &tls->sides[context_side(use)];
+        if (side->mode != TLS_OFF) {
+            contexts[use] = context_new(material, use, side->certificate, problem);
+            ok = contexts[use] != NULL;
+        }
+    }
+    pthread_mutex_lock(&tls->mutex);
+    for (enum tls_use use = 0; ok && use < TLS_USES; use++) {
+        SSL_CTX *former = tls->contexts[use];
+        tls->contexts[use] = contexts[use];
+        contexts[use] = former;
+    }
+    pthread_mutex_unlock(&tls->mutex);
+    for (enum tls_use use = 0; use < TLS_USES; use++) {
+        SSL_CTX_free(contexts[use]);
+    }
+    return ok ? 0 : -1;
+}
+
+static int files_load(struct tls *tls, struct tls_problem *problem)
+{
+    struct material material;
+    if (material_read(tls->sides, &tls->material, &material, problem) != 0 ||
+        contexts_renew(tls, &material, problem) != 0) {
+        material_free(&material);
+        return -1;
+    }
+    struct material former = tls->material;
+    pthread_mutex_lock(&tls->mutex);
+    tls->material = material;
+    pthread_mutex_unlock(&tls->mutex);
+    material_free(&former);
+    memset(tls->warn_ms, 0, sizeof(tls->warn_ms));
+    tls->renew_ms = clock_now_ms() + DAY_MS;
+    return 0;
+}
+
+/* ---- The thread ---- */
+
+static void files_look(struct tls *tls, uint64_t now_ms)
+{
+    const struct stamp before = tls->seen;
+    stamp_take(tls, &tls->seen);
+    const bool changed = memcmp(&tls->seen, &tls->tried, sizeof(before)) != 0;
+    if (memcmp(&tls->seen, &before, sizeof(before)) != 0 ||
+        (!changed && (tls->problem.text[0] == '\0' || now_ms < tls->retry_ms))) {
+        return;
+    }
+    tls->tried = tls->seen;
+    tls->retry_ms = now_ms + RETRY_MS;
+    struct tls_problem problem;
+    if (files_load(tls, &problem) == 0) {
+        tls->problem.text[0] = '\0';
+        metrics_add(METRIC_TLS_RELOADS_OK, 1);
+        log_info("certificates reloaded");
+    } else if (changed || strcmp(problem.text, tls->problem.text) != 0) {
+        tls->problem = problem;
+        metrics_add(METRIC_TLS_RELOADS_FAILED, 1);
+        log_warning("certificates not reloaded; the former ones stay in use",
+                    LOG_TEXT("cause", problem.text));
+    }
+}
+
+static const STACK_OF(X509) * certificates_in(const struct tls *tls, size_t side, size_t file)
+{
+    const struct side_material *material = &tls->material.sides[side];
+    return file == FILE_CERTIFICATE ? material->chain.certificates
+           : file == FILE_AUTHORITY ? material->authorities.certificates
+                                    : NULL;
+}
+
+static void expiries_warn(struct tls *tls, uint64_t now_ms)
+{
+    const int64_t now_s = (int64_t)(clock_wall_ms() / 1000);
+    for (size_t side = 0; side < TLS_SIDES; side++) {
+        for (size_t file = 0; file < FILES_OF_SIDE; file++) {
+            const char *path = tls->paths[side][file];
+            const bool is_shared = side == TLS_PEERS &&
+                                   certificates_in(tls, TLS_CLIENTS, file) != NULL &&
+                                   strcmp(path, tls->paths[TLS_CLIENTS][file]) == 0;
+            if (!is_shared && now_ms >= tls->warn_ms[side][file] &&
+                expiry_warn(certificates_in(tls, side, file), path, now_s)) {
+                tls->warn_ms[side][file] = now_ms + DAY_MS;
+            }
+        }
+    }
+}
+
+static void chores_do(struct tls *tls)
+{
+    const uint64_t now_ms = clock_now_ms();
+    files_look(tls, now_ms);
+    expiries_warn(tls, now_ms);
+    /* The key for tickets can open recorded sessions, so that it must not live long. */
+    struct tls_problem problem;
+    if (now_ms >= tls->renew_ms && contexts_renew(tls, &tls->material, &problem) == 0) {
+        tls->renew_ms = now_ms + DAY_MS;
+    }
+}
+
+static void *thread_run(void *argument)
+{
+    struct tls *tls = argument;
+    pthread_setname_np(pthread_self(), "certificates");
+    pthread_mutex_lock(&tls->mutex);
+    while (!tls->stopping) {
+        const struct timespec deadline = clock_deadline(LOOK_MS);
+        if (pthread_cond_timedwait(&tls->wake, &tls->mutex, &deadline) == ETIMEDOUT) {
+            pthread_mutex_unlock(&tls->mutex);
+            chores_do(tls);
+            pthread_mutex_lock(&tls->mutex);
+        }
+    }
+    pthread_mutex_unlock(&tls->mutex);
+    return NULL;
+}
+
+/* The thread takes no signals, even if the caller has not blocked them yet. Returns an errno. */
+static int thread_start(struct tls *tls)
+{
+    sigset_t all, former;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &former);
+    const int error = pthread_create(&tls->thread, NULL, thread_run, tls);
+    pthread_sigmask(SIG_SETMASK, &former, NULL);
+    tls->has_thread = error == 0;
+    return error;
+}
+
+/* ---- Opening and closing ---- */
+
+static struct tls *tls_new(const struct tls_side_options sides[static TLS_SIDES])
+{
+    struct tls *tls = calloc(1, sizeof(*tls));
+    if (tls == NULL) {
+        return NULL;
+    }
+    pthread_mutex_init(&tls->mutex, NULL);
+    clock_condition_init(&tls->wake);
+    for (size_t side = 0; side < TLS_SIDES; side++) {
+        const char *given[] = {sides[side].certificate, sides[side].key, sides[side].authority};
+        char **paths = tls->paths[side];
+        for (size_t file = 0; file < FILES_OF_SIDE; file++) {
+            paths[file] = strdup(given[file] != NULL ? given[file] : "");
+            if (paths[file] == NULL) {
+                tls_close(tls);
+                return NULL;
+            }
+        }
+        tls->sides[side] = (struct tls_side_options){sides[side].mode, paths[FILE_CERTIFICATE],
+                                                     paths[FILE_KEY], paths[FILE_AUTHORITY]};
+    }
+    return tls;
+}
 
 int tls_open(const struct tls_side_options sides[static TLS_SIDES], struct tls **ret_tls,
              char *error_text, size_t error_text_size)
 {
-    if (sides[TLS_CLIENTS].mode != TLS_OFF || sides[TLS_PEERS].mode != TLS_OFF) {
-        snprintf(error_text, error_text_size, "this program has no TLS");
+    if (sides[TLS_CLIENTS].mode == TLS_OFF && sides[TLS_PEERS].mode == TLS_OFF) {
+        *ret_tls = NULL;
+        return 0;
+    }
+    struct tls *tls = tls_new(sides);
+    if (tls == NULL) {
+        snprintf(error_text, error_text_size, "out of memory");
         return -1;
     }
-    *ret_tls = NULL;
+    stamp_take(tls, &tls->seen);
+    tls->tried = tls->seen;
+    struct tls_problem problem;
+    if (files_load(tls, &problem) != 0) {
+        snprintf(error_text, error_text_size, "%s", problem.text);
+        tls_close(tls);
+        return -1;
+    }
+    expiries_warn(tls, clock_now_ms());
+    const int error = thread_start(tls);
+    if (error != 0) {
+        snprintf(error_text, error_text_size, "cannot start a thread: %s", strerror(error));
+        tls_close(tls);
+        return -1;
+    }
+    *ret_tls = tls;
     return 0;
 }
 
 void tls_close(struct tls *tls)
 {
-    (void)tls;
+    if (tls == NULL) {
+        return;
+    }
+    if (tls->has_thread) {
+        pthread_mutex_lock(&tls->mutex);
+        tls->stopping = true;
+        pthread_cond_signal(&tls->wake);
+        pthread_mutex_unlock(&tls->mutex);
+        pthread_join(tls->thread, NULL);
+    }
+    for (enum tls_use use = 0; use < TLS_USES; use++) {
+        SSL_CTX_free(tls->contexts[use]);
+    }
+    for (size_t side = 0; side < TLS_SIDES; side++) {
+        for (size_t file = 0; file < FILES_OF_SIDE; file++) {
+            free(tls->paths[side][file]);
+        }
+    }
+    material_free(&tls->material);
+    pthread_cond_destroy(&tls->wake);
+    pthread_mutex_destroy(&tls->mutex);
+    free(tls);
+}
+
+/* ---- Questions ---- */
+
+enum tls_mode tls_mode(const struct tls *tls, enum tls_side side)
+{
+    return tls != NULL ? tls->sides[side].mode : TLS_OFF;
+}
+
+const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_side side)
+{
+    return &tls->sides[side];
+}
+
+bool tls_is_node(struct tls *tls, const char *name)
+{
+    if (tls_mode(tls, TLS_PEERS) == TLS_OFF) {
+        return false;
+    }
+    struct tls_names names;
+    pthread_mutex_lock(&tls->mutex);
+    names_read(sk_X509_value(certificates_in(tls, TLS_PEERS, FILE_CERTIFICATE), 0), true, &names);
+    pthread_mutex_unlock(&tls->mutex);
+    return names_contain(&names, name);
+}
+
+SSL_CTX *tls_context(struct tls *tls, enum tls_use use)
+{
+    if (tls_mode(tls, context_side(use)) == TLS_OFF) {
+        return NULL;
+    }
+    pthread_mutex_lock(&tls->mutex);
+    SSL_CTX *context = tls->contexts[use];
+    SSL_CTX_up_ref(context);
+    pthread_mutex_unlock(&tls->mutex);
+    return context;
+}
+
+bool tls_names_of(struct tls *tls, SSL *connection, struct tls_names *ret_names)
+{
+    return tls != NULL && context_names_of(connection, ret_names);
+}
+
+void tls_metrics_render(struct tls *tls, struct metrics_text *text)
+{
+    if (tls == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&tls->mutex);
+    for (size_t side = 0; side < TLS_SIDES; side++) {
+        for (size_t file = 0; file < FILES_OF_SIDE; file++) {
+            const STACK_OF(X509) *certificates = certificates_in(tls, side, file);
+            if (certificates == NULL) {
+                continue;
+            }
+            char name[128];
+            snprintf(name, sizeof(name),
+                     "tierkv_tls_expiry_timestamp_seconds{side=\"%s\",file=\"%s\"}",
+                     side == TLS_CLIENTS ? "clients" : "peers",
+                     file == FILE_CERTIFICATE ? "certificate" : "authority");
+            metrics_render_one(text, name, "gauge",
+                               "Unix time at which the first certificate of the file expires",
+                               (double)expiry_first_s(certificates));
+        }
+    }
+    pthread_mutex_unlock(&tls->mutex);
 }

@@ -17,6 +17,7 @@
 #define TLS_NAMES_MAX   8
 #define TLS_NAME_BYTES  129 /* With the NUL */
 
+struct metrics_text;
 struct ssl_ctx_st; /* SSL_CTX */
 struct ssl_st;     /* SSL */
 struct tls;
@@ -27,6 +28,8 @@ enum tls_use {
     TLS_SERVE_CLIENTS, /* Asks for a certificate of either authority, and does without */
     TLS_SERVE_PEERS,   /* Needs a certificate of the peers' authority */
     TLS_CALL_PEERS,    /* The same */
+    TLS_SERVE_GRPC,    /* As TLS_SERVE_CLIENTS, but ALPN chooses h2 only if there is no other way */
+    TLS_USES,
 };
 
 struct tls_side_options {
@@ -58,5 +61,7 @@ bool tls_is_node(struct tls *tls, const char *name);
 struct ssl_ctx_st *tls_context(struct tls *tls, enum tls_use use);
 /* Whom the other side has proved to be, after the handshake. False: nobody. */
 bool tls_names_of(struct tls *tls, struct ssl_st *connection, struct tls_names *ret_names);
+/* Adds the times at which certificates and authorities expire. */
+void tls_metrics_render(struct tls *tls, struct metrics_text *text);
 
 #endif

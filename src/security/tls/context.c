@@ -1,0 +1,270 @@
+/* See context.h. */
+#include "security/tls/context.h"
+
+#include "base/clock.h"
+#include "security/tls/names.h"
+
+#include <openssl/err.h>
+#include <string.h>
+
+#define CIPHERS_1_2           "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20"
+#define CIPHERS_1_3           "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+#define CHAIN_BYTES_MAX       32768
+#define CHAIN_DEPTH_MAX       8
+#define SECURITY_LEVEL        2 /* 112 bits: RSA from 2,048 bits on, and no SHA-1 */
+#define NAMED_AUTHORITIES_MAX 32
+
+/* Lives as long as its context. */
+struct trust {
+    enum tls_use use;
+    X509_STORE *stores[TLS_SIDES]; /* Either may be NULL */
+};
+
+/* What a session remembers of the check. Only this process can read or make its tickets. */
+struct proof {
+    int64_t until_s;
+    enum { PROVED_NOBODY, PROVED_CLIENT, PROVED_NODE } kind;
+};
+
+enum tls_side context_side(enum tls_use use)
+{
+    return use == TLS_SERVE_PEERS || use == TLS_CALL_PEERS ? TLS_PEERS : TLS_CLIENTS;
+}
+
+/* ---- The other side's certificate ---- */
+
+static int verify_by(const struct trust *trust, enum tls_side side, X509_STORE_CTX *check,
+                     struct proof *proof)
+{
+    if (trust->stores[side] == NULL) {
+        return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+    }
+    return material_verify(trust->stores[side], X509_STORE_CTX_get0_cert(check),
+                           X509_STORE_CTX_get0_untrusted(check), X509_STORE_CTX_get0_param(check),
+                           &proof->until_s);
+}
+
+static int proof_make(const struct trust *trust, X509_STORE_CTX *check, struct proof *proof)
+{
+    struct tls_names names;
+    const bool names_node = names_read(X509_STORE_CTX_get0_cert(check), true, &names);
+    const bool is_for_peers = context_side(trust->use) == TLS_PEERS;
+    if (names_node || is_for_peers) {
+        const int result = verify_by(trust, TLS_PEERS, check, proof);
+        if (result == X509_V_OK && names_node) {
+            proof->kind = PROVED_NODE;
+            return result;
+        }
+        if (result != X509_V_OK && (is_for_peers || result == X509_V_ERR_CERT_REVOKED)) {
+            return result;
+        }
+    }
+    const int result = verify_by(trust, TLS_CLIENTS, check, proof);
+    proof->kind = result == X509_V_OK ? PROVED_CLIENT : PROVED_NOBODY;
+    return is_for_peers ? X509_V_OK : result;
+}
+
+static int on_certificate(X509_STORE_CTX *check, void *trust)
+{
+    const SSL *connection = X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx());
+    struct proof proof;
+    memset(&proof, 0, sizeof(proof));
+    int result = proof_make(trust, check, &proof);
+    if (result == X509_V_OK &&
+        SSL_SESSION_set1_ticket_appdata(SSL_get_session(connection), &proof, sizeof(proof)) != 1) {
+        result = X509_V_ERR_OUT_OF_MEM;
+    }
+    X509_STORE_CTX_set_error(check, result);
+    return result == X509_V_OK;
+}
+
+static bool proof_of(SSL_SESSION *session, struct proof *ret_proof)
+{
+    void *bytes;
+    size_t n;
+    if (session == NULL || SSL_SESSION_get0_ticket_appdata(session, &bytes, &n) != 1 ||
+        n != sizeof(*ret_proof)) {
+        return false;
+    }
+    memcpy(ret_proof, bytes, n);
+    return true;
+}
+
+/* A ticket that is not used leads to a full handshake. */
+static SSL_TICKET_RETURN on_ticket(SSL *connection, SSL_SESSION *session,
+                                   const unsigned char *key_name, size_t key_name_len,
+                                   SSL_TICKET_STATUS status, void *unused)
+{
+    (void)connection, (void)key_name, (void)key_name_len, (void)unused;
+    struct proof proof;
+    if ((status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) ||
+        (proof_of(session, &proof) && (int64_t)(clock_wall_ms() / 1000) >= proof.until_s)) {
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    }
+    return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+bool context_names_of(SSL *connection, struct tls_names *ret_names)
+{
+    const X509 *certificate = SSL_get0_peer_certificate(connection);
+    struct proof proof;
+    ret_names->is_node = false;
+    ret_names->n = 0;
+    return certificate != NULL && proof_of(SSL_get_session(connection), &proof) &&
+           proof.kind != PROVED_NOBODY &&
+           names_read(certificate, proof.kind == PROVED_NODE, ret_names);
+}
+
+static int trust_index;
+
+static void trust_free(void *context, void *data, CRYPTO_EX_DATA *all, int index, long number,
+                       void *pointer)
+{
+    (void)context, (void)all, (void)index, (void)number, (void)pointer;
+    struct trust *trust = data;
+    if (trust != NULL) {
+        X509_STORE_free(trust->stores[TLS_CLIENTS]);
+        X509_STORE_free(trust->stores[TLS_PEERS]);
+        free(trust);
+    }
+}
+
+static void trust_index_draw(void)
+{
+    trust_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, trust_free);
+}
+
+static bool trust_set(SSL_CTX *context, const struct material *material, enum tls_use use)
+{
+    struct trust *trust = calloc(1, sizeof(*trust));
+    if (trust == NULL || SSL_CTX_set_ex_data(context, trust_index, trust) != 1) {
+        free(trust);
+        return false;
+    }
+    trust->use = use;
+    int mode = SSL_VERIFY_NONE;
+    for (enum tls_side side = 0; side < TLS_SIDES; side++) {
+        X509_STORE *store = material->sides[side].store;
+        if (store != NULL && X509_STORE_up_ref(store) == 1) {
+            trust->stores[side] = store;
+            mode = SSL_VERIFY_PEER;
+        }
+    }
+    if (context_side(use) == TLS_PEERS) {
+        mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    }
+    SSL_CTX_set_verify(context, mode, NULL);
+    SSL_CTX_set_cert_verify_callback(context, on_certificate, trust);
+    return true;
+}
+
+/* ---- Clients ---- */
+
+/* Browsers and Java choose their certificate by these names. Too many would fill the handshake. */
+static bool authorities_name(SSL_CTX *context, const struct material *material)
+{
+    const STACK_OF(X509) *of_clients = material->sides[TLS_CLIENTS].authorities.certificates;
+    const STACK_OF(X509) *of_peers = material->sides[TLS_PEERS].authorities.certificates;
+    if (sk_X509_num(of_clients) + sk_X509_num(of_peers) > NAMED_AUTHORITIES_MAX) {
+        return true;
+    }
+    bool ok = true;
+    for (int i = 0; ok && i < sk_X509_num(of_clients); i++) {
+        ok = SSL_CTX_add_client_CA(context, sk_X509_value(of_clients, i)) == 1;
+    }
+    for (int i = 0; ok && i < sk_X509_num(of_peers); i++) {
+        X509 *authority = sk_X509_value(of_peers, i);
+        bool is_named = false;
+        for (int j = 0; j < sk_X509_num(of_clients); j++) {
+            is_named = is_named || X509_cmp(authority, sk_X509_value(of_clients, j)) == 0;
+        }
+        ok = is_named || SSL_CTX_add_client_CA(context, authority) == 1;
+    }
+    return ok;
+}
+
+static int on_protocols(SSL *connection, const unsigned char **ret_name, unsigned char *ret_len,
+                        const unsigned char *offered, unsigned offered_len, void *ours)
+{
+    (void)connection;
+    unsigned char *name;
+    if (SSL_select_next_proto(&name, ret_len, ours, (unsigned)strlen(ours), offered, offered_len) !=
+        OPENSSL_NPN_NEGOTIATED) {
+        return SSL_TLSEXT_ERR_ALERT_FATAL;
+    }
+    *ret_name = name;
+    return SSL_TLSEXT_ERR_OK;
+}
+
+static bool clients_set(SSL_CTX *context, const struct material *material, enum tls_use use)
+{
+    /* Clients of gRPC offer only h2. Others, such as curl, want the JSON gateway, which is HTTP/1.1. */
+    static char for_http[] = "\2h2\10http/1.1\10http/1.0",
+                for_grpc[] = "\10http/1.1\2h2\10http/1.0";
+    static const unsigned char session_context[] = "tierkv";
+    SSL_CTX_set_alpn_select_cb(context, on_protocols, use == TLS_SERVE_GRPC ? for_grpc : for_http);
+    SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS); /* Most connections are idle */
+    return SSL_CTX_set_session_id_context(context, session_context, sizeof(session_context)) == 1 &&
+           SSL_CTX_set_num_tickets(context, 1) == 1 &&
+           SSL_CTX_set_session_ticket_cb(context, NULL, on_ticket, NULL) == 1 &&
+           authorities_name(context, material);
+}
+
+/* ---- Contexts ---- */
+
+static bool profile_set(SSL_CTX *context)
+{
+    SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
+                                     SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+    SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_max_cert_list(context, CHAIN_BYTES_MAX);
+    SSL_CTX_set_verify_depth(context, CHAIN_DEPTH_MAX);
+    /* OpenSSL's configuration on this machine may ask for more. */
+    if (SSL_CTX_get_security_level(context) < SECURITY_LEVEL) {
+        SSL_CTX_set_security_level(context, SECURITY_LEVEL);
+    }
+    return (SSL_CTX_get_min_proto_version(context) >= TLS1_2_VERSION ||
+            SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1) &&
+           SSL_CTX_set_cipher_list(context, CIPHERS_1_2) == 1 &&
+           SSL_CTX_set_ciphersuites(context, CIPHERS_1_3) == 1 &&
+           SSL_CTX_set_max_early_data(context, 0) == 1;
+}
+
+static bool own_set(SSL_CTX *context, const struct side_material *side)
+{
+    const STACK_OF(X509) *chain = side->chain.certificates;
+    bool ok = SSL_CTX_use_certificate(context, sk_X509_value(chain, 0)) == 1 &&
+              SSL_CTX_use_PrivateKey(context, side->key) == 1;
+    for (int i = 1; ok && i < sk_X509_num(chain); i++) {
+        ok = SSL_CTX_add1_chain_cert(context, sk_X509_value(chain, i)) == 1;
+    }
+    return ok;
+}
+
+/* Connections between peers are few and last long. Each gets the full check. */
+static bool peers_set(SSL_CTX *context)
+{
+    SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    return SSL_CTX_set_num_tickets(context, 0) == 1;
+}
+
+SSL_CTX *context_new(const struct material *material, enum tls_use use, const char *path,
+                     struct tls_problem *problem)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, trust_index_draw);
+    const enum tls_side side = context_side(use);
+    SSL_CTX *context =
+        SSL_CTX_new(use == TLS_CALL_PEERS ? TLS_client_method() : TLS_server_method());
+    if (context != NULL && profile_set(context) && own_set(context, &material->sides[side]) &&
+        trust_set(context, material, use) &&
+        (side == TLS_PEERS ? peers_set(context) : clients_set(context, material, use))) {
+        return context;
+    }
+    const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+    tls_problem_set(problem, path, "OpenSSL refuses the certificate: %s",
+                    reason != NULL ? reason : "out of memory");
+    SSL_CTX_free(context);
+    return NULL;
+}
