@@ -235,6 +235,7 @@ int request_try_submit(struct request *request, struct replica_operation *operat
     operation->reply = request->loop->inbox;
     operation->forward =
         operation->forward || request->req == NULL || forward_wanted(request->req, request->loop);
+    operation->allowed_by = loop_grants(request->loop)->version + 1;
     request->replied = replied;
     request->outcome_known = false;
     int status = request->caller == NULL || caller_sign(request->loop, request->caller, operation)
@@ -344,6 +345,7 @@ void request_consistent_flush(struct loop *loop)
     batch->requests = loop->consistent;
     loop->consistent = NULL;
     operation->owner = batch;
+    operation->allowed_by = loop_grants(loop)->version + 1;
     operation->reply = loop->inbox;
     failed.status = replica_admit(loop->server->options.replica, operation);
     if (failed.status != 0) {

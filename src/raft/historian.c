@@ -122,6 +122,17 @@ void historian_applied(struct replica *replica, raft_index index, size_t bytes,
     flush_limit(replica);
 }
 
+bool historian_hurry(struct replica *replica, raft_index index)
+{
+    struct historian *historian = &replica->historian;
+    if (historian->history == NULL) {
+        return true;
+    }
+    historian->urgent = index > historian->urgent ? index : historian->urgent;
+    flush_limit(replica);
+    return historian->told > index;
+}
+
 void historian_turn(struct replica *replica)
 {
     struct history *history = replica->historian.history;

@@ -35,6 +35,8 @@ void historian_close(struct replica *replica);
 /* After an entry of that size was applied. */
 void historian_applied(struct replica *replica, raft_index index, size_t bytes,
                        const struct state_effects *effects);
+/* The engine should hold this entry durably soon. Returns whether the history no longer keeps it from that. */
+bool historian_hurry(struct replica *replica, raft_index index);
 /* Once in each turn of the loop. */
 void historian_turn(struct replica *replica);
 /* Sets the history's part of the status. */

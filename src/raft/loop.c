@@ -255,6 +255,7 @@ static void driver_failed(void *context, const char *reason)
     locks_forget(replica);
     propose_abandon(replica, REPLICA_STOPPED);
     ask_abandon(replica, REPLICA_STOPPED);
+    confirm_abandon(replica);
     change_abandon(replica, REPLICA_STOPPED);
     status_publish(replica);
     log_error("raft stopped", LOG_TEXT("reason", reason));
@@ -476,6 +477,7 @@ static void begin_stop(struct replica *replica)
     locks_forget(replica);
     propose_abandon(replica, REPLICA_SHUTDOWN);
     ask_abandon(replica, REPLICA_SHUTDOWN);
+    confirm_abandon(replica);
     change_abandon(replica, REPLICA_SHUTDOWN);
     transfer_serve_stop(replica);
     transfer_fetch_stop(replica);

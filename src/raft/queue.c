@@ -100,6 +100,10 @@ void queue_return(struct replica *replica, struct replica_operation *operation, 
     if (operation->forward && !is_lost && ask_take(replica, operation, status)) {
         return;
     }
+    if (status == 0 && operation->type == REPLICA_WRITE && operation->everywhere) {
+        confirm_take(replica, operation);
+        return;
+    }
     operation->status = status;
     if (operation->reply == NULL && operation->returned == NULL) { /* It was never admitted */
         replica_operation_free(operation);

@@ -86,6 +86,9 @@ struct replica_operation {
      * returns the operation once it has applied the result itself. Then a `stale` read here sees the
      * write. It returns as REPLICA_NOT_LEADER only while a member has a version before 0.2.0 */
     bool forward;
+    /* 1 + the version of the grants that allow it; 0: it needs none. The leader refuses it as REPLICA_BUSY if
+     * it comes from another node, and those grants are long outdated */
+    uint64_t allowed_by;
 
     int status;        /* Result: 0 or a REPLICA_ code */
     uint64_t revision; /* Result of a write */
@@ -106,7 +109,7 @@ struct replica_operation {
             uint32_t refused_at;
             uint64_t present;
             uint32_t *counts;
-            /* It returns once every member has applied it, or after three election timeouts. Result: the
+            /* It returns once every member has it durably, or after two election timeouts. Result: the
              * names of the members that have not confirmed it by then, with commas between them; or NULL.
              * Freed with this operation */
             bool everywhere;

@@ -13,6 +13,7 @@
 #include "raft/fitness.h"
 #include "raft/forward/answer.h"
 #include "raft/forward/ask.h"
+#include "raft/forward/confirm.h"
 #include "raft/historian.h"
 #include "raft/leases.h"
 #include "raft/locks.h"
@@ -68,6 +69,7 @@ struct replica {
     struct propose propose;       /* Writes into log entries, and results back */
     struct ask ask;               /* Operations passed on to the leader */
     struct answer answer;         /* The same as the leader gets them */
+    struct confirm confirm;       /* Changes of users and roles, until all members have them */
     struct catch_up catch_up;     /* Whether this node has applied what was committed */
     struct fitness fitness;       /* Whether this node can take writes */
     struct leases leases;         /* How long the leases of keys still last */

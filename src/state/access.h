@@ -13,8 +13,8 @@
 
 struct access {
     struct store *store;
-    struct grants *grants;
-    struct grants_registry *registry; /* Others may read this member */
+    struct grants *grants; /* Others may read these two */
+    struct grants_registry *registry;
 };
 
 /* Reads the rows. `store` is borrowed. access_close() follows a failure, too. */

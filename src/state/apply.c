@@ -129,6 +129,11 @@ struct grants_registry *state_grants(const struct state *state)
     return state->access.registry;
 }
 
+uint64_t state_grants_version(const struct state *state)
+{
+    return state->access.grants->version;
+}
+
 unsigned state_level(const struct state *state)
 {
     return (unsigned)state->level;

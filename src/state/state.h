@@ -120,6 +120,8 @@ unsigned state_level(const struct state *state);
 /* How many members the table takes on this level. */
 size_t state_members_max(const struct state *state);
 
+/* Raft loop. Counts the changes of users and roles. */
+uint64_t state_grants_version(const struct state *state);
 /* Users and roles, and services, for any thread. Valid as long as the state. */
 struct grants_registry *state_grants(const struct state *state);
 struct naming_registry *state_naming(const struct state *state);

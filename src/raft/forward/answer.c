@@ -72,7 +72,8 @@ void answer_take(struct replica *replica, raft_id asker, uint64_t run, uint64_t 
         replica_operation_free(operation);
         return;
     }
-    operation->status = replica_admit(replica, operation);
+    operation->status =
+        confirm_is_outdated(replica, operation) ? REPLICA_BUSY : replica_admit(replica, operation);
     if (operation->status == 0) {
         replica_loop_take(replica, operation);
     } else {

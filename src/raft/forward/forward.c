@@ -10,6 +10,8 @@ static void letter_open(struct replica *replica, enum mail_kind kind, raft_id fr
 {
     if (kind == MAIL_QUESTIONS) {
         answer_take(replica, from, run, number, letter, bytes);
+    } else if (kind != MAIL_ANSWERS) {
+        confirm_letter(replica, kind, from, number);
     } else if (run == replica->run) {
         ask_answered(replica, number, letter, bytes);
     }
@@ -48,4 +50,5 @@ void forward_turn(struct replica *replica)
 {
     ask_turn(replica);
     answer_turn(replica);
+    confirm_turn(replica);
 }

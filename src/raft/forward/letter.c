@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define QUESTION_BYTES 16 /* Without the command */
+#define QUESTION_BYTES 24 /* Without the command */
 #define ANSWER_BYTES   36 /* Without what follows the number of counts */
 
 enum letter_type {
@@ -40,6 +40,7 @@ bool letter_question_write(struct mail *mail, uint64_t number,
         return false;
     }
     little_endian_put(letter, bytes, 4);
+    little_endian_put(letter + 16, operation->allowed_by, 8);
     if (write) {
         little_endian_put(letter + 4, operation->deletes ? LETTER_DELETES : LETTER_WRITE, 4);
         little_endian_put(letter + 8, wait_ms, 8);
@@ -93,6 +94,7 @@ bool letter_question_read(const unsigned char *letter, size_t bytes,
         return false;
     }
     size_t command_bytes = little_endian_get(letter, 4);
+    operation->allowed_by = little_endian_get(letter + 16, 8);
     uint64_t type = little_endian_get(letter + 4, 4), number = little_endian_get(letter + 8, 8);
     if (type == LETTER_LEASE_RENEW || type == LETTER_LEASE_GET) {
         struct replica_lease *lease = calloc(1, sizeof(*lease));

@@ -4,7 +4,8 @@
  *   u32 size of the command, or 0             u32 status (of REPLICA_ERRORS, positive)
  *   u32 what is asked: enum letter_type       u32 refused_at
  *   u64 wait_ms, or the id of a lease         u64 index, revision, present
- *   command                                   u32 number of counts; counts, u32 each
+ *   u64 allowed_by                            u32 number of counts; counts, u32 each
+ *   command
  *
  * About a lease, the answer has ttl_ms and left_ms in the places of revision and present, and in place of
  * the counts the owner's text and the keys. Before each of these stands its size, u32. refused_at tells

@@ -6,9 +6,8 @@
 #include <assert.h>
 #include <string.h>
 
-/* Previous indexes of mails. read_index.c and join.c use higher ones. */
+/* The previous index of the first kind of mail; the others follow. read_index.c and join.c use higher ones. */
 #define QUESTIONS_INDEX (UINT64_C(1) << 60)
-#define ANSWERS_INDEX   (QUESTIONS_INDEX + 1)
 
 void mail_begin(struct mail *mail, enum mail_kind kind, uint64_t run)
 {
@@ -55,14 +54,13 @@ bool mail_send(struct mail *mail, struct driver *driver, raft_id to)
             .buf = {.base = mail->payload + mail->letters[i].at, .len = mail->letters[i].bytes},
             .batch = mail->payload};
     }
-    struct raft_message message = {.type = RAFT_APPEND_ENTRIES,
-                                   .server_id = to,
-                                   .append_entries = {.prev_log_index = mail->kind == MAIL_QUESTIONS
-                                                                            ? QUESTIONS_INDEX
-                                                                            : ANSWERS_INDEX,
-                                                      .prev_log_term = mail->run,
-                                                      .entries = entries,
-                                                      .n_entries = (unsigned)mail->n}};
+    struct raft_message message = {
+        .type = RAFT_APPEND_ENTRIES,
+        .server_id = to,
+        .append_entries = {.prev_log_index = QUESTIONS_INDEX + (mail->kind - MAIL_QUESTIONS),
+                           .prev_log_term = mail->run,
+                           .entries = entries,
+                           .n_entries = (unsigned)mail->n}};
     void *payload = mail->payload;
     size_t bytes = mail->bytes;
     mail->payload = NULL;
@@ -82,7 +80,7 @@ enum mail_kind mail_kind(const struct raft_message *message)
     if (message->type != RAFT_APPEND_ENTRIES || append->term != 0 || append->n_entries == 0) {
         return MAIL_NONE;
     }
-    return append->prev_log_index == QUESTIONS_INDEX ? MAIL_QUESTIONS
-           : append->prev_log_index == ANSWERS_INDEX ? MAIL_ANSWERS
-                                                     : MAIL_NONE;
+    const uint64_t later = append->prev_log_index - QUESTIONS_INDEX;
+    return later <= MAIL_CONFIRMED - MAIL_QUESTIONS ? (enum mail_kind)(MAIL_QUESTIONS + later)
+                                                    : MAIL_NONE;
 }

@@ -4,8 +4,8 @@
  * own, and a node that does not know mails rejects it as an old message. Each entry is a letter: its
  * term is the number of the question, and its payload is in letter.h.
  *
- * Payloads end with zeros up to a multiple of 8 bytes. The message's previous index tells questions
- * from answers, and its previous term is the run of the process that asks. A mail may get lost or
+ * Payloads end with zeros up to a multiple of 8 bytes. The message's previous index tells the
+ * kind, and its previous term is the run of the process that asks. A mail may get lost or
  * overtake another, but it never comes twice. Raft loop. */
 #ifndef TIERKV_RAFT_FORWARD_MAIL_H
 #define TIERKV_RAFT_FORWARD_MAIL_H
@@ -17,7 +17,8 @@
 
 struct driver;
 
-enum mail_kind { MAIL_NONE, MAIL_QUESTIONS, MAIL_ANSWERS };
+/* For the last two see confirm.h. */
+enum mail_kind { MAIL_NONE, MAIL_QUESTIONS, MAIL_ANSWERS, MAIL_WANTED, MAIL_CONFIRMED };
 
 #define MAIL_LETTERS_MAX 1024
 /* No further letter is added beyond this size. */
