@@ -1,0 +1,152 @@
+/* authorize(), beside a model that knows each key. */
+#include "story.h"
+
+#include "lib/random.h"
+
+static const struct scope cluster = {SCOPE_CLUSTER};
+
+static enum verdict verdict(struct client_identity identity, unsigned rights, struct scope scope)
+{
+    return authorize(present, &identity, rights, scope);
+}
+
+static void only_strangers_are_checked_until_there_is_an_administrator(void **state)
+{
+    const struct client_identity local = {.kind = IDENTITY_WRONG, .trusted = true}, stranger = {0};
+    assert_int_equal(verdict(local, RIGHT_ADMIN, cluster), VERDICT_ALLOWED);
+    assert_int_equal(verdict(stranger, RIGHT_READ, scope_key("k", 1)), VERDICT_UNKNOWN);
+    assert_int_equal(verdict(certified("ann"), RIGHT_READ, scope_key("k", 1)), VERDICT_DENIED);
+    assert_int_equal(verdict(certified(GRANTS_ROOT), RIGHT_ADMIN, cluster), VERDICT_ALLOWED);
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .enables = true);
+    assert_int_equal(verdict(local, RIGHT_READ, scope_key("k", 1)), VERDICT_UNKNOWN);
+    assert_int_equal(verdict(certified(GRANTS_ROOT), RIGHT_ADMIN, cluster), VERDICT_DENIED);
+    assert_int_equal(verdict(certified("ann"), RIGHT_JOIN, cluster), VERDICT_ALLOWED);
+}
+
+static void a_node_monitors_and_joins_under_its_own_name_only(void **state)
+{
+    struct client_identity node = certified("ann");
+    node.kind = IDENTITY_NODE;
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .enables = true);
+    assert_int_equal(verdict(node, RIGHT_MONITOR, cluster), VERDICT_ALLOWED);
+    assert_int_equal(
+        verdict(node, RIGHT_JOIN, (struct scope){SCOPE_NODE, .from = "ann", .from_len = 3}),
+        VERDICT_ALLOWED);
+    assert_int_equal(
+        verdict(node, RIGHT_JOIN, (struct scope){SCOPE_NODE, .from = "anna", .from_len = 4}),
+        VERDICT_DENIED);
+    assert_int_equal(verdict(node, RIGHT_READ, scope_key("k", 1)), VERDICT_DENIED);
+    assert_int_equal(verdict(node, RIGHT_ADMIN, cluster), VERDICT_DENIED);
+}
+
+static void an_identity_ends_with_its_token_or_password(void **state)
+{
+    const struct grants_token token = {.digest = {7}};
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .password = "first");
+    CHANGE(GRANTS_TOKEN_ADD, "ann", .token = &token);
+    const struct client_identity by_token = {IDENTITY_TOKEN, false, grants_token_id(&token), "ann"};
+    const struct client_identity by_password = {IDENTITY_PASSWORD, false,
+                                                grants_user(present, "ann")->password_id, "ann"};
+    assert_int_equal(verdict(by_password, RIGHT_ADMIN, cluster), VERDICT_ALLOWED);
+    CHANGE(GRANTS_USER_UPDATE, "ann", .password = "second");
+    assert_int_equal(verdict(by_password, RIGHT_SELF, cluster), VERDICT_UNKNOWN);
+    assert_int_equal(verdict(by_token, RIGHT_ADMIN, cluster), VERDICT_ALLOWED);
+    CHANGE(GRANTS_TOKEN_REMOVE, "ann", .token = &token);
+    assert_int_equal(verdict(by_token, RIGHT_SELF, cluster), VERDICT_UNKNOWN);
+}
+
+/* ---- Ranges ---- */
+
+/* Bounds are single letters, and the last one stands for no end. */
+#define LETTERS 10
+static const unsigned char letters[] = "abcdefghij";
+
+static struct scope range_of(size_t from, size_t to)
+{
+    return scope_keys(&letters[from], 1, &letters[to], to < LETTERS);
+}
+
+static void roles_invent(struct random *random, unsigned ret_rights[LETTERS])
+{
+    static const char *const roles[] = {"one", "two", "everybody's", "nobody's"};
+    memset(ret_rights, 0, LETTERS * sizeof(*ret_rights));
+    for (size_t r = 0; r < 4; r++) {
+        struct grant grants[3];
+        const size_t n = random_below(random, 4);
+        for (size_t i = 0; i < n; i++) {
+            const size_t from = (3 * i + random_below(random, 3)) % LETTERS; /* No range twice */
+            const size_t to =
+                from + 1 + random_below(random, LETTERS - from) / (1 + random_below(random, 3));
+            grants[i] = (struct grant){random_below(random, 5) == 0 ? GRANT_SERVICES : GRANT_KEYS,
+                                       1 + (unsigned)random_below(random, 3),
+                                       &letters[from],
+                                       &letters[to],
+                                       1,
+                                       to < LETTERS};
+            for (size_t k = from; k < to && r < 3 && grants[i].space == GRANT_KEYS; k++) {
+                ret_rights[k] |= grants[i].rights;
+            }
+        }
+        CHANGE(GRANTS_ROLE_SET, roles[r], .grants = grants, .n_grants = n);
+    }
+    CHANGE(GRANTS_USER_SET, "ann", .roles = roles, .n_roles = 2);
+    CHANGE(GRANTS_USER_SET, GRANTS_ANONYMOUS, .roles = &roles[2], .n_roles = 1);
+}
+
+/* A bit for each letter that the parts of the range have. */
+static unsigned parts_walk(const struct client_identity *identity, unsigned rights,
+                           struct scope range)
+{
+    unsigned found = 0;
+    for (struct scope part = range; authorize_part(present, identity, rights, &part);) {
+        const size_t to = part.to_len > 0 ? (size_t)(*(const char *)part.to - 'a') : LETTERS;
+        const unsigned bits = (1u << to) - (1u << (*(const char *)part.from - 'a'));
+        assert_true(bits != 0 && (found & (bits | bits >> 1)) == 0); /* Parts do not even touch */
+        found |= bits;
+        if (part.to_len == 0) {
+            break;
+        }
+        part = scope_keys(part.to, part.to_len, range.to, range.to_len);
+    }
+    return found;
+}
+
+static void ranges_and_their_parts_are_as_the_keys_in_them(void **state)
+{
+    struct random random = random_new();
+    const struct client_identity ann = certified("ann");
+    for (int round = 0; round < 300; round++) {
+        unsigned held[LETTERS];
+        roles_invent(&random, held);
+        const unsigned rights = 1 + (unsigned)random_below(&random, 3);
+        unsigned allowed = 0;
+        for (size_t k = 0; k < LETTERS; k++) {
+            const unsigned char key[] = {letters[k], 'x'};
+            allowed |= (held[k] & rights) != 0 ? 1u << k : 0;
+            assert_int_equal(verdict(ann, rights, scope_key(key, 1 + round % 2)) == VERDICT_ALLOWED,
+                             allowed >> k);
+        }
+        assert_int_equal(verdict(ann, rights, (struct scope){.shape = SCOPE_SOME}) ==
+                             VERDICT_ALLOWED,
+                         allowed != 0);
+        for (size_t from = 0; from < LETTERS; from++) {
+            for (size_t to = from + 1; to <= LETTERS; to++) {
+                const unsigned asked = (1u << to) - (1u << from);
+                assert_int_equal(verdict(ann, rights, range_of(from, to)) == VERDICT_ALLOWED,
+                                 (allowed & asked) == asked);
+                assert_int_equal(parts_walk(&ann, rights, range_of(from, to)), allowed & asked);
+            }
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(only_strangers_are_checked_until_there_is_an_administrator),
+        STORY(a_node_monitors_and_joins_under_its_own_name_only),
+        STORY(an_identity_ends_with_its_token_or_password),
+        STORY(ranges_and_their_parts_are_as_the_keys_in_them),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

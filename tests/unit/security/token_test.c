@@ -1,0 +1,71 @@
+/* Tokens and logins. */
+#include "security/token.h"
+
+#include "unit/grants/story.h"
+
+static enum identity_kind kind_of(const char *text, uint64_t now_ms)
+{
+    struct client_identity identity = {0};
+    token_identify(present, text, strlen(text), now_ms, &identity);
+    assert_string_equal(identity.name, identity.kind == IDENTITY_WRONG ? "" : "ann");
+    return identity.kind;
+}
+
+static void no_character_can_be_changed(char *text)
+{
+    for (size_t i = 0; text[i] != '\0'; i++) {
+        const char kept = text[i];
+        for (const char *other = "AQgw09-_"; *other != '\0'; other++) {
+            text[i] = *other;
+            assert_true(*other == kept || kind_of(text, 0) == IDENTITY_WRONG);
+        }
+        text[i] = '\0';
+        assert_int_equal(kind_of(text, 0), IDENTITY_WRONG);
+        text[i] = kept;
+    }
+}
+
+static void a_token_is_known_by_its_digest(void **state)
+{
+    char secret[TOKEN_TEXT_BYTES];
+    struct grants_token token = {0};
+    assert_true(token_make(secret));
+    token_digest(secret, strlen(secret), token.digest);
+    CHANGE(GRANTS_USER_ADD, "ann");
+    assert_int_equal(kind_of(secret, 0), IDENTITY_WRONG);
+    CHANGE(GRANTS_TOKEN_ADD, "ann", .token = &token);
+    assert_int_equal(kind_of(secret, UINT64_MAX), IDENTITY_TOKEN);
+    assert_null(strstr(grants_user(present, "ann")->item.row, secret));
+    no_character_can_be_changed(secret);
+}
+
+static void a_login_ends_with_its_time_or_its_password(void **state)
+{
+    char login[TOKEN_TEXT_BYTES];
+    CHANGE(GRANTS_USER_ADD, "ann", .password = "first");
+    assert_true(token_make_login(grants_user(present, "ann"), 1000, login));
+    assert_int_equal(kind_of(login, 999), IDENTITY_PASSWORD);
+    assert_int_equal(kind_of(login, 1000), IDENTITY_WRONG);
+    no_character_can_be_changed(login);
+    CHANGE(GRANTS_USER_UPDATE, "ann", .password = "second");
+    assert_int_equal(kind_of(login, 0), IDENTITY_WRONG);
+}
+
+/* Anybody could sign it. */
+static void there_is_no_login_without_a_password(void **state)
+{
+    char login[TOKEN_TEXT_BYTES];
+    CHANGE(GRANTS_USER_ADD, "ann");
+    assert_true(token_make_login(grants_user(present, "ann"), 1000, login));
+    assert_int_equal(kind_of(login, 0), IDENTITY_WRONG);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(a_token_is_known_by_its_digest),
+        STORY(a_login_ends_with_its_time_or_its_password),
+        STORY(there_is_no_login_without_a_password),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
