@@ -3,6 +3,7 @@
 #include "command/codec.h"
 #include "command/compression.h"
 #include "command/member.h"
+#include "command/signature.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -19,9 +20,13 @@ static void *encode_again(struct command_view *view, size_t *ret_bytes)
     }
     size_t bytes = command_size(view->type, ops, view->n_ops);
     assert(bytes > 0);
-    void *command = malloc(bytes);
+    void *command = malloc(bytes + view->signature_bytes);
     assert(command != NULL);
     command_encode(view->type, ops, view->n_ops, view->time_ms, command);
+    struct command_signature signature;
+    if (command_signature_read(view, &signature)) {
+        bytes = command_sign(command, bytes, &signature);
+    }
     if (view->type == COMMAND_MEMBER_SET) {
         struct command_member member;
         if (command_member_decode(command_id_decode(ops[0].key), ops[0].value, ops[0].value_len,

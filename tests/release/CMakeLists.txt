@@ -6,20 +6,21 @@ set(releases 0.1.0)
 set(time_max_s 600)
 set(environment "LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/lsan.supp:print_suppressions=0")
 
-add_executable(release_data_test data_test.c)
-add_executable(release_offer_test offer_test.c)
-foreach(test data offer)
+foreach(test data exposure offer)
+  add_executable(release_${test}_test ${test}_test.c)
   target_include_directories(release_${test}_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_compile_definitions(release_${test}_test PRIVATE RELEASES_FOLDER="${CMAKE_CURRENT_SOURCE_DIR}")
+  target_compile_definitions(release_${test}_test PRIVATE RELEASES_FOLDER="${CMAKE_CURRENT_SOURCE_DIR}"
+                             TIERKVD_PATH="$<TARGET_FILE:tierkvd>" TIERKV_PATH="$<TARGET_FILE:tierkv>")
+  target_compile_options(release_${test}_test PRIVATE -Wno-unused-parameter)
   target_link_libraries(release_${test}_test PRIVATE testlib)
-  add_dependencies(release_${test}_test tierkvd)
+  add_dependencies(release_${test}_test tierkvd tierkv)
   add_test(NAME release/${test} COMMAND release_${test}_test)
   set_tests_properties(release/${test} PROPERTIES LABELS integration TIMEOUT ${time_max_s}
                        ENVIRONMENT "${environment}")
 endforeach()
 set_property(TEST release/offer APPEND PROPERTY LABELS long)
 target_compile_definitions(release_offer_test PRIVATE BUILD_TREE="${PROJECT_BINARY_DIR}")
-add_dependencies(release_offer_test tierkv tierbench)
+add_dependencies(release_offer_test tierbench)
 
 # Only tests/upgrade starts it, with the program of a former release.
 add_executable(release_upgrade upgrade.c)

@@ -1,4 +1,5 @@
 /* Nodes pass on what they are asked to the leader, and lose nothing and do nothing twice. */
+#include "grants/change.h"
 #include "unit/raft/nodes_fixture.h"
 
 #define KEY "counter"
@@ -90,6 +91,29 @@ static void without_a_leader_a_question_ends(void **state)
     assert_true(status == REPLICA_NO_LEADER || status == REPLICA_UNKNOWN);
 }
 
+static int ask_allowed_by(struct node *node, struct replica_operation *operation, uint64_t version)
+{
+    operation->allowed_by = version + 1;
+    int status = ask(node, operation);
+    replica_operation_free(operation);
+    return status;
+}
+
+static void outdated_rights_neither_read_nor_write_through_the_leader(void **state)
+{
+    struct fixture *fixture = *state;
+    nodes_know_all(fixture);
+    struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
+    const struct replica_put one = {KEY, strlen(KEY), "x", 1};
+    const struct grants_change change = {.verb = GRANTS_USER_SET, .name = "ann"};
+
+    WAIT_UNTIL(ask_allowed_by(follower, replica_grant_new(&change), 0) == 0);
+    WAIT_UNTIL(ask_allowed_by(follower, replica_read_index_new(), 0) == REPLICA_BUSY);
+    assert_int_equal(ask_allowed_by(follower, replica_put_new(&one, 1), 0), REPLICA_BUSY);
+    assert_int_equal(version_of(leader, KEY), 0);
+    assert_int_equal(ask_allowed_by(follower, replica_put_new(&one, 1), 1), 0);
+}
+
 /* ---- Counting while leaders go ---- */
 
 struct counter {
@@ -177,6 +201,7 @@ int main(void)
         TEST(whoever_wrote_through_a_node_finds_the_write_there),
         TEST(a_read_through_a_node_sees_all_earlier_writes),
         TEST(without_a_leader_a_question_ends),
+        TEST(outdated_rights_neither_read_nor_write_through_the_leader),
         TEST(each_write_is_done_once_however_often_the_leader_goes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
