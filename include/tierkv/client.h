@@ -17,8 +17,8 @@
  * Threads: only one thread at a time may use a client. The exception is tierkv_client_cancel(). For
  * parallel calls, open one client for each thread.
  *
- * The client uses libcurl. It speaks HTTP/2 without TLS, and HTTP/1.1 for large values. It keeps
- * connections open between calls.
+ * The client uses libcurl. It speaks HTTP/2, and HTTP/1.1 for large values. It keeps connections
+ * open between calls. For TLS and users see tierkv_client_open_secure().
  */
 #ifndef TIERKV_CLIENT_H
 #define TIERKV_CLIENT_H
@@ -46,7 +46,8 @@ extern "C" {
     X(TIERKV_CANCELLED, -10, "the call was cancelled")                                             \
     X(TIERKV_GONE, -11, "the server no longer has what was asked for")                             \
     X(TIERKV_CHANGED, -12, "a condition does not hold")                                            \
-    X(TIERKV_LOCKED, -13, "another client holds the lock")
+    X(TIERKV_LOCKED, -13, "another client holds the lock")                                         \
+    X(TIERKV_TLS, -14, "TLS has failed")
 
 enum tierkv_client_error {
 #define TIERKV_ENUMERATOR_(name, code, message) name = code,
@@ -71,7 +72,7 @@ enum tierkv_level { TIERKV_LEVEL_DEFAULT, TIERKV_LEVEL_CONSISTENT, TIERKV_LEVEL_
 struct tierkv_client;
 
 struct tierkv_client_options {
-    const char *endpoints; /* "host:port[,host:port…]"; the default port is 8091 */
+    const char *endpoints; /* "[https://]host:port[,…]"; the default port is 8091 */
     uint32_t timeout_ms;   /* Limit for one call with all its redirects and retries; 0 means 5000 */
 };
 
@@ -79,6 +80,35 @@ struct tierkv_client_options {
  * endpoint is not an address, or TIERKV_NO_MEMORY. Any thread may call it. */
 int tierkv_client_open(const struct tierkv_client_options *options,
                        struct tierkv_client **ret_client);
+
+/* Whom the client trusts, and who it is. A text that is NULL or empty is not set. The files have the format
+ * PEM, and are read for each new connection.
+ *
+ *     struct tierkv_security security = {.size = sizeof(security), .authority = "ca.pem", .token = token};
+ */
+struct tierkv_security {
+    size_t size;           /* sizeof(struct tierkv_security): later releases may add members */
+    const char *authority; /* File of those who sign the servers' certificates; else the system's */
+    const char *certificate; /* File of the client's certificate, with its chain */
+    const char *key;         /* File of its key, without a passphrase; else `certificate` has it */
+    const char *token;       /* A user's token, or a login */
+    const char *user;        /* With `password`, in place of a token */
+    const char *password;
+};
+
+/* As tierkv_client_open(). The texts are copied; `security` may be NULL. Also returns TIERKV_INVALID for a key
+ * without a certificate, a user without a password or with a colon, a password without a user, a token with
+ * a user or a control character, and for members that this library does not know.
+ *
+ * With an authority or a certificate, an endpoint without a scheme means https. A token or password goes to
+ * the leader that a node names. After https the client never goes on without TLS.
+ *
+ * A call returns TIERKV_REFUSED at once if the identity is missing or wrong (tierkv_client_status() is 401),
+ * lacks the right (403), or after too many wrong passwords (429). It returns TIERKV_TLS at once if TLS fails
+ * with the leader or with all endpoints. tierkv_client_error_text() then names the cause and the remedy. */
+int tierkv_client_open_secure(const struct tierkv_client_options *options,
+                              const struct tierkv_security *security,
+                              struct tierkv_client **ret_client);
 /* Closes all connections and frees the client. `client` may be NULL. */
 void tierkv_client_close(struct tierkv_client *client);
 /* Cancels the current call and all later ones. Any thread may call this until the client is closed.
@@ -127,6 +157,8 @@ struct tierkv_key_version {
     uint64_t expires_ms;
     void *value; /* Followed by a NUL; never NULL */
     size_t value_len;
+    char *user; /* Who made the change; NULL: not known */
+    char *from; /* The address from which it came; NULL: not known */
 };
 
 struct tierkv_versions {
@@ -300,8 +332,9 @@ typedef int (*tierkv_changed)(void *context, const struct tierkv_row *rows, size
 
 /* Waits for changes, and calls `changed` for them. Ends only if `changed` returns something else than 0,
  * which is the result; if the client is cancelled; or with TIERKV_GONE: changes after the last revision
- * are gone, so read the keys anew. If nodes fail, it goes on with others. Only if none has ever answered,
- * it returns an error such as TIERKV_UNREACHABLE. */
+ * are gone, so read the keys anew; or with TIERKV_REFUSED or TIERKV_TLS, such as when its right has ended.
+ * If nodes fail, it goes on with others. Only if none has ever answered, it returns an error such as
+ * TIERKV_UNREACHABLE. */
 int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options *options,
                  tierkv_changed changed, void *context);
 
@@ -313,6 +346,12 @@ int tierkv_watch_start(const struct tierkv_client_options *client_options,
                        const struct tierkv_watch_options *options, tierkv_changed changed,
                        void (*ended)(void *context, int result, const char *text), void *context,
                        struct tierkv_watcher **ret_watcher);
+/* The same with a client as from tierkv_client_open_secure(). */
+int tierkv_watch_start_secure(const struct tierkv_client_options *client_options,
+                              const struct tierkv_security *security,
+                              const struct tierkv_watch_options *options, tierkv_changed changed,
+                              void (*ended)(void *context, int result, const char *text),
+                              void *context, struct tierkv_watcher **ret_watcher);
 /* Ends the watch, and waits until the thread has ended. Neither function is called afterwards. Not from
  * within them. `watcher` may be NULL. */
 void tierkv_watch_stop(struct tierkv_watcher *watcher);

@@ -12,6 +12,9 @@
  * If the answer to a write is late, the client does not send the write again. The first one may
  * still wait in the socket of a stopped server. That try gets all the remaining time.
  *
+ * Waiting does not mend a failure of TLS. So the call ends once TLS has failed with all endpoints, or with the
+ * leader that one of them has just named.
+ *
  * Runs on the caller's thread.
  */
 #include "client/call.h"
@@ -56,6 +59,9 @@ struct progress {
     unsigned n_redirects;    /* Since the last pause */
     unsigned n_broken;       /* Connections */
     size_t n_gone;           /* Nodes that do not have what is searched */
+    uint64_t tls_failed;     /* One bit for each endpoint with which TLS has failed */
+    bool at_leader;          /* This try goes to the leader, not to an endpoint */
+    bool redirected;         /* A node has named the leader during this call */
     bool met;                /* A server has answered or accepted a connection */
     bool unknown;            /* A try of a write may have been carried out */
     int error;               /* Result of the last try */
@@ -152,6 +158,11 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
+    /* Each further try would cost the server another hash, and prolong the wait. */
+    if (status == 429 && strcmp(client->code, "too_many_logins") == 0) {
+        progress->error = TIERKV_REFUSED;
+        return VERDICT_STOP;
+    }
     switch (status) {
     case 404:
         progress->error = TIERKV_NOT_FOUND;
@@ -187,11 +198,25 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
     }
 }
 
+static enum verdict judge_tls(const struct tierkv_client *client, struct progress *progress)
+{
+    _Static_assert(ENDPOINTS_MAX <= 64, "each endpoint has a bit");
+    if (!progress->at_leader) {
+        progress->tls_failed |= UINT64_C(1) << client->cursor;
+    }
+    const bool ends = progress->at_leader ? progress->redirected
+                                          : (size_t)__builtin_popcountll(progress->tls_failed) ==
+                                                client->endpoints.n;
+    progress->error = ends ? TIERKV_TLS : TIERKV_UNREACHABLE;
+    return ends ? VERDICT_STOP : VERDICT_ELSEWHERE;
+}
+
 static enum verdict call_judge(struct tierkv_client *client, const struct call *call,
                                const char *endpoint, const struct exchange_answer *answer,
                                struct progress *progress)
 {
-    progress->met = progress->met || answer->failure != EXCHANGE_UNREACHABLE;
+    const bool tls_failed = answer->failure == EXCHANGE_TLS || answer->failure == EXCHANGE_NOT_TLS;
+    progress->met = progress->met || (answer->failure != EXCHANGE_UNREACHABLE && !tls_failed);
     if (answer->failure == EXCHANGE_ANSWERED) {
         if (answer->retry_after_ms > progress->retry_after_ms) {
             progress->retry_after_ms = answer->retry_after_ms;
@@ -200,7 +225,14 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
         return judge_status(client, call, endpoint, answer, progress);
     }
     progress->unknown |= call->write && answer->sent;
-    snprintf(client->error_text, sizeof(client->error_text), "%s: %s", endpoint, answer->cause);
+    /* A failure of TLS tells the user more than a node that is down. */
+    if (answer->failure != EXCHANGE_UNREACHABLE || progress->tls_failed == 0) {
+        snprintf(client->error_text, sizeof(client->error_text), "%s: %s", endpoint, answer->cause);
+    }
+    if (tls_failed) {
+        client->tls_missing = answer->failure == EXCHANGE_NOT_TLS;
+        return judge_tls(client, progress);
+    }
     if (answer->passed_on && answer->failure != EXCHANGE_CANCELLED) {
         progress->error =
             answer->failure == EXCHANGE_STOPPED ? TIERKV_CANCELLED : TIERKV_UNREACHABLE;
@@ -269,25 +301,39 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .body = call->body,
         .body_len = call->body_len,
         .content_type = call->content_type,
-        .header = call->once ? client->once : NULL,
+        .header = call->once ? client->once : call->header,
         .timeout_ms = call->sink != NULL ? call->silence_ms
                                          : call->wait_ms + (call->write ? left_ms : share_ms),
         .connect_timeout_ms = share_ms,
         .cautious = cautious || call->sink != NULL,
         .sink = call->sink,
         .context = call->context};
+    if (client->prefers_tls && !endpoint_is_tls(endpoint)) {
+        char with_tls[ENDPOINT_BYTES_MAX];
+        endpoint_with(endpoint, true, with_tls);
+        request.endpoint = with_tls;
+        exchange_run(client->exchange, &request, ret_answer);
+        request.endpoint = endpoint;
+        if (ret_answer->failure != EXCHANGE_NOT_TLS || ret_answer->sent) {
+            return;
+        }
+    }
     exchange_run(client->exchange, &request, ret_answer);
 }
 
 /* Prepares the next try. Returns false if the call ends here. */
-static bool move_on(struct tierkv_client *client, bool at_leader, enum verdict verdict,
+static bool move_on(struct tierkv_client *client, const char *endpoint, enum verdict verdict,
                     const char *redirect, struct progress *progress)
 {
     if (verdict == VERDICT_FOLLOW) {
-        memcpy(client->leader, redirect, sizeof(client->leader));
+        /* Whatever the redirect says, nothing that went by TLS goes on without it. */
+        const bool is_tls =
+            endpoint_is_tls(endpoint) || (endpoint_is_tls(redirect) && !client->prefers_tls);
+        endpoint_with(redirect, is_tls, client->leader);
+        progress->redirected = true;
         return ++progress->n_redirects <= REDIRECTS_MAX || pause_between_rounds(client, progress);
     }
-    if (at_leader) {
+    if (progress->at_leader) {
         /* The leader is not one of the round's endpoints, so it does not count as one of them. */
         client->leader[0] = '\0';
         return true;
@@ -316,8 +362,9 @@ int call_run(struct tierkv_client *client, const struct call *call,
         }
         char endpoint[ENDPOINT_BYTES_MAX];
         struct exchange_answer answer;
-        bool at_leader = client->leader[0] != '\0' && !call->anywhere;
-        memcpy(endpoint, at_leader ? client->leader : client->endpoints.texts[client->cursor],
+        progress.at_leader = client->leader[0] != '\0' && !call->anywhere;
+        memcpy(endpoint,
+               progress.at_leader ? client->leader : client->endpoints.texts[client->cursor],
                sizeof(endpoint));
         call_attempt(client, call, endpoint, progress.deadline_ms - now, &progress, &answer);
         enum verdict verdict = call_judge(client, call, endpoint, &answer, &progress);
@@ -328,7 +375,7 @@ int call_run(struct tierkv_client *client, const struct call *call,
         }
         exchange_answer_free(&answer);
         if (verdict == VERDICT_STOP || (call->fragile && progress.unknown) ||
-            !move_on(client, at_leader, verdict, answer.redirect, &progress)) {
+            !move_on(client, endpoint, verdict, answer.redirect, &progress)) {
             break;
         }
     }

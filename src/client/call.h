@@ -10,6 +10,10 @@
 struct tierkv_client {
     struct exchange *exchange;
     struct endpoints endpoints;
+    struct credentials credentials;
+    /* For nodes of a cluster that moves to TLS: plain endpoints are first asked with TLS. */
+    bool prefers_tls;
+    bool tls_missing;                /* The last failure of TLS was a server without it */
     size_t cursor;                   /* The next one to try */
     char leader[ENDPOINT_BYTES_MAX]; /* From the last redirect; empty if not known */
     bool met; /* A server answered recently. If none does now, it may be starting again */
@@ -30,7 +34,8 @@ struct call {
     const void *body; /* NULL if none */
     size_t body_len;
     const char *content_type;
-    bool once;     /* The server shall carry it out once, even if the client sends it again */
+    const char *header; /* One more line, unless `once`; may be NULL */
+    bool once;          /* The server shall carry it out once, even if the client sends it again */
     bool fragile;  /* A second time may end differently: not sent again if it may have happened */
     bool write;    /* Changes something, so that a lost answer leaves the outcome unknown */
     bool anywhere; /* Any node may answer: ask the endpoints, not the leader */

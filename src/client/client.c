@@ -30,6 +30,36 @@ const char *tierkv_strerror(int error)
 int tierkv_client_open(const struct tierkv_client_options *options,
                        struct tierkv_client **ret_client)
 {
+    return tierkv_client_open_secure(options, NULL, ret_client);
+}
+
+int tierkv_client_open_secure(const struct tierkv_client_options *options,
+                              const struct tierkv_security *security,
+                              struct tierkv_client **ret_client)
+{
+    return client_open_trusting(options, security, NULL, ret_client);
+}
+
+static int trust_take(struct tierkv_client *client, const struct client_trust *trust)
+{
+    client->prefers_tls = trust->tls == CLIENT_TLS_PREFERRED;
+    for (size_t i = 0; trust->tls == CLIENT_TLS_REQUIRED && i < client->endpoints.n; i++) {
+        char endpoint[ENDPOINT_BYTES_MAX];
+        endpoint_with(client->endpoints.texts[i], true, endpoint);
+        memcpy(client->endpoints.texts[i], endpoint, sizeof(endpoint));
+    }
+    client->credentials.trusts_system = trust->trusts_system;
+    if (trust->authorities != NULL &&
+        (client->credentials.authorities = strdup(trust->authorities)) == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    return 0;
+}
+
+int client_open_trusting(const struct tierkv_client_options *options,
+                         const struct tierkv_security *security, const struct client_trust *trust,
+                         struct tierkv_client **ret_client)
+{
     if (options == NULL || options->endpoints == NULL) {
         return TIERKV_INVALID;
     }
@@ -38,9 +68,17 @@ int tierkv_client_open(const struct tierkv_client_options *options,
         return TIERKV_NO_MEMORY;
     }
     client->timeout_ms = options->timeout_ms != 0 ? options->timeout_ms : TIMEOUT_MS_DEFAULT;
-    int status = endpoints_parse(options->endpoints, &client->endpoints);
+    const struct credentials *credentials = &client->credentials;
+    int status = credentials_open(security, &client->credentials);
     if (status == 0) {
-        status = exchange_open(&client->exchange);
+        const bool is_tls = credentials->authority != NULL || credentials->certificate != NULL;
+        status = endpoints_parse(options->endpoints, is_tls && trust == NULL, &client->endpoints);
+    }
+    if (status == 0 && trust != NULL) {
+        status = trust_take(client, trust);
+    }
+    if (status == 0) {
+        status = exchange_open(credentials, &client->exchange);
     }
     if (status != 0) {
         tierkv_client_close(client);
@@ -57,6 +95,7 @@ void tierkv_client_close(struct tierkv_client *client)
     }
     exchange_close(client->exchange);
     endpoints_free(&client->endpoints);
+    credentials_close(&client->credentials);
     free(client->change);
     free(client);
 }

@@ -8,18 +8,39 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Writes the "host:port" of a parsed URL. */
-static bool authority(CURLU *url, char ret_endpoint[ENDPOINT_BYTES_MAX])
+#define ADDRESS_BYTES_MAX ((int)(ENDPOINT_BYTES_MAX - strlen(ENDPOINT_TLS)))
+
+bool endpoint_is_tls(const char *endpoint)
+{
+    return strncmp(endpoint, ENDPOINT_TLS, strlen(ENDPOINT_TLS)) == 0;
+}
+
+const char *endpoint_address(const char *endpoint)
+{
+    return endpoint + (endpoint_is_tls(endpoint) ? strlen(ENDPOINT_TLS) : 0);
+}
+
+void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT_BYTES_MAX])
+{
+    snprintf(ret_endpoint, ENDPOINT_BYTES_MAX, "%s%.*s", is_tls ? ENDPOINT_TLS : "",
+             ADDRESS_BYTES_MAX - 1, endpoint_address(endpoint));
+}
+
+/* Writes the endpoint of a parsed URL. */
+static bool url_endpoint(CURLU *url, char ret_endpoint[ENDPOINT_BYTES_MAX])
 {
     bool good = false;
     char *scheme = NULL, *host = NULL, *port = NULL;
 
     if (curl_url_get(url, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
-        strcmp(scheme, "http") == 0 && curl_url_get(url, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
+        (strcmp(scheme, "http") == 0 || strcmp(scheme, "https") == 0) &&
+        curl_url_get(url, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
         bool has_port = curl_url_get(url, CURLUPART_PORT, &port, 0) == CURLUE_OK;
-        int length = snprintf(ret_endpoint, ENDPOINT_BYTES_MAX, "%s:%s", host,
-                              has_port ? port : ENDPOINT_PORT);
-        good = length > 0 && length < ENDPOINT_BYTES_MAX;
+        char address[ENDPOINT_BYTES_MAX];
+        int length =
+            snprintf(address, sizeof(address), "%s:%s", host, has_port ? port : ENDPOINT_PORT);
+        good = length > 0 && length < ADDRESS_BYTES_MAX;
+        endpoint_with(address, strcmp(scheme, "https") == 0, ret_endpoint);
     }
     curl_free(scheme);
     curl_free(host);
@@ -46,10 +67,13 @@ static bool only_address(CURLU *url)
     return root;
 }
 
-static int endpoint_parse(const char *text, size_t length, char ret_endpoint[ENDPOINT_BYTES_MAX])
+static int endpoint_parse(const char *text, size_t length, bool is_tls,
+                          char ret_endpoint[ENDPOINT_BYTES_MAX])
 {
     char address[ENDPOINT_BYTES_MAX + 8];
-    const char *scheme = memmem(text, length, "://", 3) == NULL ? "http://" : "";
+    const char *scheme = memmem(text, length, "://", 3) != NULL ? ""
+                         : is_tls                               ? ENDPOINT_TLS
+                                                                : "http://";
     if (length == 0 || length >= ENDPOINT_BYTES_MAX ||
         snprintf(address, sizeof(address), "%s%.*s", scheme, (int)length, text) >=
             (int)sizeof(address)) {
@@ -62,7 +86,7 @@ static int endpoint_parse(const char *text, size_t length, char ret_endpoint[END
     char result[ENDPOINT_BYTES_MAX];
     int status = TIERKV_INVALID;
     if (curl_url_set(url, CURLUPART_URL, address, 0) == CURLUE_OK && only_address(url) &&
-        authority(url, result)) {
+        url_endpoint(url, result)) {
         memcpy(ret_endpoint, result, sizeof(result));
         status = 0;
     }
@@ -70,7 +94,7 @@ static int endpoint_parse(const char *text, size_t length, char ret_endpoint[END
     return status;
 }
 
-int endpoints_parse(const char *list, struct endpoints *ret_endpoints)
+int endpoints_parse(const char *list, bool is_tls, struct endpoints *ret_endpoints)
 {
     struct endpoints endpoints = {.n = 0};
     int status = 0;
@@ -91,7 +115,7 @@ int endpoints_parse(const char *list, struct endpoints *ret_endpoints)
             length--;
         }
         status = endpoints.n < ENDPOINTS_MAX
-                     ? endpoint_parse(item, length, endpoints.texts[endpoints.n])
+                     ? endpoint_parse(item, length, is_tls, endpoints.texts[endpoints.n])
                      : TIERKV_INVALID;
         if (status == 0) {
             endpoints.n++;
@@ -121,7 +145,7 @@ bool endpoint_of_url(const char *text, char ret_endpoint[ENDPOINT_BYTES_MAX])
     CURLU *url = curl_url();
     bool good = url != NULL &&
                 curl_url_set(url, CURLUPART_URL, text, CURLU_PATH_AS_IS) == CURLUE_OK &&
-                authority(url, result);
+                url_endpoint(url, result);
     if (good) {
         memcpy(ret_endpoint, result, sizeof(result));
     }

@@ -5,7 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define ENDPOINT_BYTES_MAX 288 /* "host:port" with its NUL */
+#define ENDPOINT_BYTES_MAX 296 /* "host:port" or "https://host:port", with its NUL */
+#define ENDPOINT_TLS       "https://"
 #define ENDPOINTS_MAX      64
 #define ENDPOINT_PORT      "8091" /* For endpoints without a port */
 
@@ -14,13 +15,19 @@ struct endpoints {
     char (*texts)[ENDPOINT_BYTES_MAX];
 };
 
-/* Reads "host:port[,host:port…]". Accepts blanks around an item, a leading http:// and a trailing
- * slash. A missing port becomes ENDPOINT_PORT. IPv6 addresses need brackets. Returns 0,
- * TIERKV_INVALID or TIERKV_NO_MEMORY. Call endpoints_free() on the result. */
-int endpoints_parse(const char *list, struct endpoints *ret_endpoints);
+/* Reads "host:port[,host:port…]". Accepts blanks around an item, a leading http:// or https:// and a
+ * trailing slash. `is_tls`: no scheme means https. A missing port becomes ENDPOINT_PORT. IPv6 addresses need
+ * brackets. Returns 0, TIERKV_INVALID or TIERKV_NO_MEMORY. Call endpoints_free() on the result. */
+int endpoints_parse(const char *list, bool is_tls, struct endpoints *ret_endpoints);
 void endpoints_free(struct endpoints *endpoints);
 
-/* The "host:port" of an http URL, whatever its path. Returns false if `url` is not an http URL. */
+bool endpoint_is_tls(const char *endpoint);
+/* Its "host:port". */
+const char *endpoint_address(const char *endpoint);
+/* The same address with or without TLS. */
+void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT_BYTES_MAX]);
+
+/* The endpoint of a URL, whatever its path. Returns false if its scheme is neither http nor https. */
 bool endpoint_of_url(const char *url, char ret_endpoint[ENDPOINT_BYTES_MAX]);
 
 /* Returns `prefix`, such as "/key/", the percent-encoded key and `query`, which may be empty. Only

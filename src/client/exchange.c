@@ -1,5 +1,5 @@
-/* One request and its answer. Small requests use HTTP/2 without TLS (prior knowledge), requests
- * with a large body HTTP/1.1.
+/* One request and its answer. Small requests use HTTP/2 (by ALPN, or without TLS by prior
+ * knowledge), requests with a large body HTTP/1.1.
  *
  * Over HTTP/1.1 the client first asks the server (Expect: 100-continue). The server can then refuse
  * a body that is too large, or name the leader, before the client sends the body. Over HTTP/2 some
@@ -14,6 +14,7 @@
  */
 #include "client/exchange.h"
 
+#include "client/handshake.h"
 #include "tierkv/client.h"
 
 #include <assert.h>
@@ -36,6 +37,9 @@ struct exchange {
     bool reuse_broken; /* libcurl before 8.0; see version_and_reuse() */
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
+    const struct credentials *credentials;
+    char detail[CURL_ERROR_SIZE]; /* libcurl's text for the last failure */
+    char cause[700];              /* Ours, if TLS has failed */
 };
 
 /* Filled by the callbacks while a request runs. */
@@ -45,7 +49,7 @@ struct reception {
     char *body;
     size_t length, capacity;
     size_t received; /* Also what was passed on */
-    bool no_memory, too_long, sent, passed_on, stopped;
+    bool no_memory, too_long, sent, sent_on_kept, passed_on, stopped;
 };
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
@@ -56,7 +60,7 @@ static void global_open(void)
     global_status = curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
-int exchange_open(struct exchange **ret_exchange)
+int exchange_open(const struct credentials *credentials, struct exchange **ret_exchange)
 {
     pthread_once(&global_once, global_open);
     struct exchange *exchange = calloc(1, sizeof(*exchange));
@@ -70,6 +74,7 @@ int exchange_open(struct exchange **ret_exchange)
         return TIERKV_NO_MEMORY;
     }
     exchange->reuse_broken = curl_version_info(CURLVERSION_NOW)->version_num < 0x080000;
+    exchange->credentials = credentials;
     *ret_exchange = exchange;
     return 0;
 }
@@ -102,7 +107,10 @@ static int on_sending(void *context, char *to, char *from, int to_port, int from
     (void)from;
     (void)to_port;
     (void)from_port;
+    long n_new = 0;
+    curl_easy_getinfo(reception->curl, CURLINFO_NUM_CONNECTS, &n_new);
     reception->sent = true;
+    reception->sent_on_kept |= n_new == 0;
     return CURL_PREREQFUNC_OK;
 }
 
@@ -147,7 +155,7 @@ static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
     return length;
 }
 
-/* Translates libcurl's result. No other function knows libcurl's codes. Unknown codes count as a
+/* Translates libcurl's result. handshake.c knows the codes of TLS. Unknown codes count as a
  * broken connection, because versions of libcurl name it differently. */
 static enum exchange_failure curl_code_translate(CURLcode code, const struct reception *reception)
 {
@@ -238,8 +246,9 @@ static bool version_and_reuse(struct exchange *exchange, const struct exchange_r
                curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, 1L) == CURLE_OK;
     }
     bool kept = strcmp(exchange->kept, request->endpoint) == 0;
-    long version = kept && exchange->reuse_broken ? CURL_HTTP_VERSION_2_0
-                                                  : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    long version = endpoint_is_tls(request->endpoint) ? CURL_HTTP_VERSION_2TLS
+                   : kept && exchange->reuse_broken   ? CURL_HTTP_VERSION_2_0
+                                                      : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
     return curl_easy_setopt(exchange->curl, CURLOPT_HTTP_VERSION, version) == CURLE_OK &&
            curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, kept ? 0L : 1L) == CURLE_OK;
 }
@@ -268,6 +277,10 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
     good &= curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
     good &= version_and_reuse(exchange, request);
+    good &= curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, exchange->detail) == CURLE_OK;
+    if (endpoint_is_tls(request->endpoint)) {
+        good &= handshake_prepare(curl, exchange->credentials);
+    }
     good &= curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_NOPROXY, "*") == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) == CURLE_OK;
@@ -287,27 +300,31 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
     return good;
 }
 
-static struct curl_slist *make_headers(const struct exchange_request *request)
+/* NULL: out of memory. */
+static struct curl_slist *make_headers(const struct exchange_request *request,
+                                       const struct credentials *credentials)
 {
-    char line[128];
-    bool asks = is_cautious(request) && request->body_len > 0;
-    struct curl_slist *headers = curl_slist_append(NULL, asks ? "Expect: 100-continue" : "Expect:");
-    if (headers != NULL && request->header != NULL) {
-        struct curl_slist *longer = curl_slist_append(headers, request->header);
+    char type[128];
+    if (request->body != NULL) {
+        snprintf(type, sizeof(type), "Content-Type: %s", request->content_type);
+    }
+    const bool asks = is_cautious(request) && request->body_len > 0;
+    /* A follower would forward a request with credentials, and the client would never learn the leader. */
+    const char *const lines[] = {asks ? "Expect: 100-continue" : "Expect:", request->header,
+                                 request->body != NULL ? type : NULL, credentials->authorization,
+                                 credentials->authorization != NULL ? "tierkv-forward: false"
+                                                                    : NULL};
+    struct curl_slist *headers = NULL;
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        struct curl_slist *longer =
+            lines[i] != NULL ? curl_slist_append(headers, lines[i]) : headers;
         if (longer == NULL) {
             curl_slist_free_all(headers);
+            return NULL;
         }
         headers = longer;
     }
-    if (headers == NULL || request->body == NULL) {
-        return headers;
-    }
-    snprintf(line, sizeof(line), "Content-Type: %s", request->content_type);
-    struct curl_slist *longer = curl_slist_append(headers, line);
-    if (longer == NULL) {
-        curl_slist_free_all(headers);
-    }
-    return longer;
+    return headers;
 }
 
 /* Like curl_easy_perform(), but exchange_cancel() can end it.
@@ -341,27 +358,47 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     return code;
 }
 
+/* With TLS 1.3 the client sends its request before it learns that its certificate was refused. That try has
+ * not reached the server. An earlier one on a kept connection may have. */
+static void handshake_blame(struct exchange *exchange, CURLcode code, struct reception *reception,
+                            struct exchange_answer *answer)
+{
+    const enum handshake_fault fault = handshake_judge(
+        code, exchange->detail, exchange->credentials, exchange->cause, sizeof(exchange->cause));
+    if (fault != HANDSHAKE_NO_FAULT) {
+        answer->failure = fault == HANDSHAKE_PLAIN ? EXCHANGE_NOT_TLS : EXCHANGE_TLS;
+        answer->cause = exchange->cause;
+        reception->sent = reception->sent_on_kept;
+    }
+}
+
 void exchange_run(struct exchange *exchange, const struct exchange_request *request,
                   struct exchange_answer *ret_answer)
 {
     struct reception reception = {.request = request, .curl = exchange->curl};
     struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
-    struct curl_slist *headers = make_headers(request);
+    struct curl_slist *headers = make_headers(request, exchange->credentials);
     char *url = NULL;
+    const bool is_tls = endpoint_is_tls(request->endpoint);
 
     assert(request->timeout_ms > 0);
-    if (headers == NULL || asprintf(&url, "http://%s%s", request->endpoint, request->target) < 0) {
+    if (headers == NULL ||
+        asprintf(&url, "%s%s%s", is_tls ? "" : "http://", request->endpoint, request->target) < 0) {
         url = NULL;
         goto out;
     }
     if (!exchange_prepare(exchange, request, url, headers, &reception)) {
         goto out;
     }
+    exchange->detail[0] = '\0';
     CURLcode code = perform(exchange, &reception);
     answer.failure = curl_code_translate(code, &reception);
     answer.cause = answer.failure == EXCHANGE_NO_MEMORY ? "out of memory"
                    : reception.too_long                 ? "the answer is too long"
                                                         : curl_easy_strerror(code);
+    if (is_tls && answer.failure == EXCHANGE_BROKEN) {
+        handshake_blame(exchange, code, &reception, &answer);
+    }
     if (!is_cautious(request)) {
         snprintf(exchange->kept, sizeof(exchange->kept), "%s",
                  answer.failure == EXCHANGE_ANSWERED ? request->endpoint : "");

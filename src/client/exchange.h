@@ -1,7 +1,9 @@
-/* One HTTP request and its answer. In this folder only exchange.c and endpoint.c call libcurl. */
+/* One HTTP request and its answer. In this folder only exchange.c, handshake.c and endpoint.c call
+ * libcurl. */
 #ifndef TIERKV_CLIENT_EXCHANGE_H
 #define TIERKV_CLIENT_EXCHANGE_H
 
+#include "client/credentials.h"
 #include "client/endpoint.h"
 
 #include <stdbool.h>
@@ -13,7 +15,7 @@
 
 struct exchange_request {
     const char *method;
-    const char *endpoint;     /* host:port */
+    const char *endpoint;     /* See endpoint.h */
     const char *target;       /* Path and query, encoded */
     const void *body;         /* NULL: none is sent */
     size_t body_len;          /* May be 0 although there is a body */
@@ -37,25 +39,27 @@ enum exchange_failure {
     EXCHANGE_CANCELLED,
     EXCHANGE_PROTOCOL, /* The answer is not HTTP, or is too long */
     EXCHANGE_STOPPED,  /* `sink` ended it */
+    EXCHANGE_TLS,      /* A certificate or a file is wrong; nothing was sent */
+    EXCHANGE_NOT_TLS,  /* The server speaks only plain HTTP; nothing was sent */
 };
 
 struct exchange_answer {
     enum exchange_failure failure;
     bool sent;         /* The request may have reached a server */
     bool passed_on;    /* `sink` got something */
-    const char *cause; /* libcurl's text for a failure; a constant string */
+    const char *cause; /* Of a failure; valid until the next exchange */
     long status;       /* 0 unless answered */
     char *body;        /* Followed by a NUL; NULL if nothing came */
     size_t body_len;
     uint64_t etag; /* 0 if it is not a revision */
     uint64_t retry_after_ms;
-    char redirect[ENDPOINT_BYTES_MAX]; /* "host:port" of Location; empty: none, or not http */
+    char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint of Location; empty: none */
 };
 
 struct exchange; /* Keeps connections open between requests */
 
-/* Returns 0 or TIERKV_NO_MEMORY. */
-int exchange_open(struct exchange **ret_exchange);
+/* Borrows the credentials. Returns 0 or TIERKV_NO_MEMORY. */
+int exchange_open(const struct credentials *credentials, struct exchange **ret_exchange);
 void exchange_close(struct exchange *exchange);
 /* Always fills *ret_answer. Call exchange_answer_free() on it. */
 void exchange_run(struct exchange *exchange, const struct exchange_request *request,

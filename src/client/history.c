@@ -23,6 +23,13 @@ static uint64_t time_read(const char *text)
     return (uint64_t)timegm(&utc) * 1000 + ms;
 }
 
+/* Leaves *ret_text if there is no such member. False: out of memory. */
+static bool text_copy(const json_t *object, const char *name, char **ret_text)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text == NULL || (*ret_text = strdup(text)) != NULL;
+}
+
 /* Returns 0 or a TIERKV_ code. */
 static int version_read(const json_t *object, struct tierkv_key_version *version)
 {
@@ -41,6 +48,10 @@ static int version_read(const json_t *object, struct tierkv_key_version *version
         status = TIERKV_NO_MEMORY;
     }
     version->value = value;
+    if (status == 0 &&
+        !(text_copy(object, "user", &version->user) && text_copy(object, "from", &version->from))) {
+        status = TIERKV_NO_MEMORY;
+    }
     return status;
 }
 
@@ -71,6 +82,8 @@ void tierkv_versions_free(struct tierkv_versions *versions)
     }
     for (size_t i = 0; i < versions->n; i++) {
         free(versions->versions[i].value);
+        free(versions->versions[i].user);
+        free(versions->versions[i].from);
     }
     free(versions->versions);
     free(versions->json);

@@ -1,5 +1,4 @@
-/* The request by which a server joins. It says more than the public struct tierkv_node, which cannot
- * grow: programs fill it in member by member. */
+/* What a server needs beyond the public functions, to join a cluster and to ask other nodes. */
 #ifndef TIERKV_CLIENT_JOIN_H
 #define TIERKV_CLIENT_JOIN_H
 
@@ -7,7 +6,25 @@
 
 #include <stdbool.h>
 
-/* As tierkv_join or tierkv_observe. `etcd_address`: where the node serves gRPC, or NULL. */
+enum client_tls {
+    CLIENT_TLS_AS_WRITTEN, /* Only for endpoints with https:// */
+    CLIENT_TLS_PREFERRED,  /* Also for the others, unless a node answers that it has none */
+    CLIENT_TLS_REQUIRED,   /* For all */
+};
+
+struct client_trust {
+    enum client_tls tls;
+    const char *authorities; /* PEM text; NULL: those of the struct tierkv_security */
+    bool trusts_system;      /* Beside `authorities` */
+};
+
+/* As tierkv_client_open_secure(). `trust` is copied; it may be NULL. */
+int client_open_trusting(const struct tierkv_client_options *options,
+                         const struct tierkv_security *security, const struct client_trust *trust,
+                         struct tierkv_client **ret_client);
+
+/* As tierkv_join or tierkv_observe. It says more than the public struct tierkv_node, which cannot grow.
+ * `etcd_address`: where the node serves gRPC, or NULL. */
 int client_join(struct tierkv_client *client, const struct tierkv_node *node,
                 const char *etcd_address, bool observer);
 

@@ -154,10 +154,11 @@ static void *watcher_run(void *argument)
     return NULL;
 }
 
-int tierkv_watch_start(const struct tierkv_client_options *client_options,
-                       const struct tierkv_watch_options *options, tierkv_changed changed,
-                       void (*ended)(void *context, int result, const char *text), void *context,
-                       struct tierkv_watcher **ret_watcher)
+int tierkv_watch_start_secure(const struct tierkv_client_options *client_options,
+                              const struct tierkv_security *security,
+                              const struct tierkv_watch_options *options, tierkv_changed changed,
+                              void (*ended)(void *context, int result, const char *text),
+                              void *context, struct tierkv_watcher **ret_watcher)
 {
     struct tierkv_watcher *watcher = calloc(1, sizeof(*watcher) + options->key_len + 1);
     if (watcher == NULL) {
@@ -171,7 +172,7 @@ int tierkv_watch_start(const struct tierkv_client_options *client_options,
         memcpy(watcher->key, options->key, options->key_len);
     }
     watcher->options.key = watcher->key;
-    int status = tierkv_client_open(client_options, &watcher->client);
+    int status = tierkv_client_open_secure(client_options, security, &watcher->client);
     if (status == 0 && pthread_create(&watcher->thread, NULL, watcher_run, watcher) != 0) {
         status = TIERKV_NO_MEMORY;
     }
@@ -182,6 +183,15 @@ int tierkv_watch_start(const struct tierkv_client_options *client_options,
     }
     *ret_watcher = watcher;
     return 0;
+}
+
+int tierkv_watch_start(const struct tierkv_client_options *client_options,
+                       const struct tierkv_watch_options *options, tierkv_changed changed,
+                       void (*ended)(void *context, int result, const char *text), void *context,
+                       struct tierkv_watcher **ret_watcher)
+{
+    return tierkv_watch_start_secure(client_options, NULL, options, changed, ended, context,
+                                     ret_watcher);
 }
 
 void tierkv_watch_stop(struct tierkv_watcher *watcher)

@@ -173,18 +173,23 @@ static void status_and_members_come_as_the_server_wrote_them(void **state)
 
 static void endpoint_lists_are_checked(void **state)
 {
-    static const char *const bad[] = {"",      ",",     "a:1,",  "a:99999", "https://a:1",
+    static const char *const bad[] = {"",      ",",     "a:1,",  "a:99999", "ftp://a:1",
                                       "a:1/x", "u@a:1", "a:1?x", "a b:1",   "[::1:1"};
     struct endpoints endpoints;
 
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        assert_int_equal(endpoints_parse(bad[i], &endpoints), TIERKV_INVALID);
+        assert_int_equal(endpoints_parse(bad[i], false, &endpoints), TIERKV_INVALID);
     }
-    assert_int_equal(endpoints_parse("a:1, http://b/ ,[::1]:3", &endpoints), 0);
+    assert_int_equal(endpoints_parse("a:1, http://b/ ,[::1]:3", false, &endpoints), 0);
     assert_int_equal(endpoints.n, 3);
     assert_string_equal(endpoints.texts[0], "a:1");
     assert_string_equal(endpoints.texts[1], "b:8091");
     assert_string_equal(endpoints.texts[2], "[::1]:3");
+    endpoints_free(&endpoints);
+    assert_int_equal(endpoints_parse("a:1,http://b:2,https://c", true, &endpoints), 0);
+    assert_string_equal(endpoints.texts[0], "https://a:1");
+    assert_string_equal(endpoints.texts[1], "b:2");
+    assert_string_equal(endpoints.texts[2], "https://c:8091");
     endpoints_free(&endpoints);
 }
 
