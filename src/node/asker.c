@@ -101,9 +101,9 @@ int asker_client_open(const struct asker *asker, const char *endpoints, uint32_t
     }
     char token[TOKEN_BYTES] = "", *authorities = NULL;
     struct tierkv_security security = {.size = sizeof(security), .token = token};
-    struct client_trust trust = {.tls = asker->requires_tls    ? CLIENT_TLS_REQUIRED
+    struct client_trust trust = {.tls = asker->requires_tls  ? CLIENT_TLS_REQUIRED
                                         : asker->tls != NULL ? CLIENT_TLS_PREFERRED
-                                                               : CLIENT_TLS_AS_WRITTEN};
+                                                             : CLIENT_TLS_AS_WRITTEN};
     if (asker->tls != NULL) {
         const struct tls_side_options *clients = tls_side_options(asker->tls, TLS_CLIENTS);
         const struct tls_side_options *peers = tls_side_options(asker->tls, TLS_PEERS);
@@ -111,7 +111,8 @@ int asker_client_open(const struct asker *asker, const char *endpoints, uint32_t
         security.key = peers->key;
         trust.trusts_system = *clients->authority == '\0';
         if (*peers->authority != '\0') {
-            trust.authorities = authorities = authorities_read(clients->authority, peers->authority);
+            trust.authorities = authorities =
+                authorities_read(clients->authority, peers->authority);
             if (authorities == NULL) {
                 return TIERKV_NO_MEMORY;
             }

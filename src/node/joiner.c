@@ -46,6 +46,7 @@ struct joiner {
     bool stranger_told;
     bool is_listed;    /* The leader has listed this node */
     bool unanswered;   /* A server took the last request, but did not answer it */
+    bool barred;       /* The last request has failed for its identity, or for TLS */
     unsigned missed;   /* How often in a row the leader did not list this node */
     char reason[1200]; /* Why the last try failed */
 };
@@ -79,7 +80,8 @@ static bool copy_runs(const struct joiner *joiner, const char *address)
     const struct tierkv_node *node = &joiner->options.node;
     struct neighbour neighbour;
     return *address != '\0' && strcmp(address, node->http_address) != 0 &&
-           neighbour_ask(address, COPY_TIMEOUT_MS, &neighbour) &&
+           neighbour_ask(joiner->options.asker, address, COPY_TIMEOUT_MS, &neighbour) ==
+               ASKER_ANSWERED &&
            neighbour.incarnation == node->incarnation && neighbour.run != joiner->options.run;
 }
 
@@ -106,7 +108,8 @@ static void survey_met(void *context, const struct neighbour *neighbour)
 static enum survey_result cluster_survey(struct joiner *joiner, bool founding)
 {
     const struct joiner_options *options = &joiner->options;
-    const struct survey_options survey_options = {.endpoints = founding ? options->initial_cluster
+    const struct survey_options survey_options = {.asker = options->asker,
+                                                  .endpoints = founding ? options->initial_cluster
                                                                         : options->endpoints,
                                                   .founding = founding,
                                                   .http_address = options->node.http_address,
@@ -128,6 +131,11 @@ static enum outcome joining_request(struct joiner *joiner)
     }
     joiner->unanswered =
         error == TIERKV_OUTCOME_UNKNOWN && tierkv_client_status(joiner->client) == 0;
+    joiner->barred = asker_explain(options->asker, joiner->client, error, joiner->reason,
+                                   sizeof(joiner->reason));
+    if (joiner->barred) {
+        return OUTCOME_AGAIN;
+    }
     snprintf(joiner->reason, sizeof(joiner->reason), "%s",
              error == TIERKV_NOT_FOUND && options->observer
                  ? "the cluster takes no observers before all its nodes have version 0.2.0"
@@ -137,7 +145,8 @@ static enum outcome joining_request(struct joiner *joiner)
 
 static void standing_look(struct joiner *joiner, const char *endpoints, struct standing *standing)
 {
-    const struct standing_options options = {.endpoints = endpoints,
+    const struct standing_options options = {.asker = joiner->options.asker,
+                                             .endpoints = endpoints,
                                              .name = joiner->options.node.name,
                                              .cluster_id = own_cluster(joiner),
                                              .stopping = survey_stopping,
@@ -180,13 +189,11 @@ static void stranger_tell(struct joiner *joiner, const char *stranger)
     log_warning("a setting names a node of another cluster", LOG_TEXT("reason", reason));
 }
 
-/* Makes the client ask only this address. Returns false if that fails or changes nothing. */
+/* Makes the client ask only these addresses. Returns false if that fails or changes nothing. */
 static bool client_point(struct joiner *joiner, const char *address)
 {
-    const struct tierkv_client_options options = {.endpoints = address,
-                                                  .timeout_ms = REQUEST_TIMEOUT_MS};
     struct tierkv_client *client;
-    if (tierkv_client_open(&options, &client) != 0) {
+    if (asker_client_open(joiner->options.asker, address, REQUEST_TIMEOUT_MS, &client) != 0) {
         return false;
     }
     pthread_mutex_lock(&joiner->mutex);
@@ -223,6 +230,20 @@ static bool was_taken_in(const struct joiner *joiner)
            (options->is_taken_in != NULL && options->is_taken_in(options->context));
 }
 
+/* For a node that cannot ask the others. If a leader talks to it and its row is right, it need not. */
+static enum outcome barred_conclude(struct joiner *joiner)
+{
+    const struct joiner_options *options = &joiner->options;
+    if (options->is_member(options->context) && options->is_led != NULL &&
+        options->is_led(options->context)) {
+        return OUTCOME_JOINED;
+    }
+    cluster_survey(joiner, false);
+    snprintf(joiner->reason, sizeof(joiner->reason),
+             "no leader answers, and some nodes cannot be asked; another warning says why");
+    return OUTCOME_AGAIN;
+}
+
 /* One attempt of a node that may be a member already.
  *
  * A node that has been a member sends no request unless the leader lists it. The same holds for a
@@ -236,6 +257,9 @@ static enum outcome member_try(struct joiner *joiner)
     standing_look(joiner, options->endpoints, &standing);
     if (standing.type == STANDING_UNKNOWN) {
         joiner->missed = 0;
+        if (standing.barred) {
+            return barred_conclude(joiner);
+        }
         /* Perhaps there is no leader because the members do not find each other. */
         cluster_survey(joiner, false);
         silence_explain(joiner, standing.stranger);
@@ -261,9 +285,13 @@ static enum outcome member_try(struct joiner *joiner)
 static enum outcome newcomer_try(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
+    /* A new client reads the files again, which somebody may have corrected. */
+    if (joiner->barred && !client_point(joiner, options->endpoints)) {
+        return OUTCOME_AGAIN;
+    }
     if (options->initial_cluster == NULL) {
         enum outcome outcome = joining_request(joiner);
-        if (outcome == OUTCOME_AGAIN && !is_stopping(joiner) &&
+        if (outcome == OUTCOME_AGAIN && !joiner->barred && !is_stopping(joiner) &&
             cluster_survey(joiner, false) == SURVEY_SILENT && joiner->unanswered) {
             const size_t used = strlen(joiner->reason);
             snprintf(joiner->reason + used, sizeof(joiner->reason) - used,
@@ -406,10 +434,9 @@ int joiner_start(const struct joiner_options *options, struct joiner **ret_joine
         return TIERKV_NO_MEMORY;
     }
     joiner->options = *options;
-    const struct tierkv_client_options client_options = {.endpoints = options->endpoints,
-                                                         .timeout_ms = REQUEST_TIMEOUT_MS};
-    int error =
-        *options->endpoints != '\0' ? tierkv_client_open(&client_options, &joiner->client) : 0;
+    int error = *options->endpoints != '\0' ? asker_client_open(options->asker, options->endpoints,
+                                                                REQUEST_TIMEOUT_MS, &joiner->client)
+                                            : 0;
     if (error != 0) {
         free(joiner);
         return error;

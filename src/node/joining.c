@@ -5,6 +5,7 @@
 #include "base/signals.h"
 #include "node/joiner.h"
 #include "node/neighbour.h"
+#include "security/tls/tls.h"
 #include "tierkv/client.h"
 #include "tierkv/version.h"
 
@@ -15,9 +16,15 @@
 /* After this time without a word from the leader, it may be out of reach for good. */
 #define LEADER_SILENT_MS 3000
 
+/* A process is one node. The replica calls joining_member_runs() without a context of ours. */
+static struct asker asker;
+
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
-    joining->tls = tls;
+    asker.tls = tls;
+    asker.token_file = config->join_token_file;
+    asker.requires_tls =
+        tls_mode(tls, TLS_CLIENTS) == TLS_REQUIRED || strstr(config->join, "https://") != NULL;
     const char *initial_cluster = config->initial_cluster;
     joining->config = config;
     neighbour_list_next(&initial_cluster, joining->founder, sizeof(joining->founder));
@@ -35,9 +42,14 @@ bool joining_member_runs(void *context, const char *http_address, uint64_t incar
 {
     (void)context;
     struct neighbour neighbour;
-    return neighbour_ask(http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour) &&
-           ((cluster_id != 0 && neighbour.cluster_id == cluster_id) ||
-            (incarnation != 0 && neighbour.incarnation == incarnation));
+    const enum asker_result result =
+        neighbour_ask(&asker, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour);
+    /* A node that refuses the question may be of this cluster, which must not be formed twice. */
+    if (result == ASKER_BARRED) {
+        return cluster_id != UINT64_MAX;
+    }
+    return result == ASKER_ANSWERED && ((cluster_id != 0 && neighbour.cluster_id == cluster_id) ||
+                                        (incarnation != 0 && neighbour.incarnation == incarnation));
 }
 
 /* Collects the addresses to ask, separated by commas: the nodes in the settings, and the other
@@ -182,11 +194,15 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         *joining->endpoints = '\0';
     }
     *ret_reason = observer_obstacle(joining, http_address, &status);
+    if (*ret_reason == NULL && !asker_check(&asker, joining->obstacle, sizeof(joining->obstacle))) {
+        *ret_reason = joining->obstacle;
+    }
     if (*ret_reason != NULL) {
         return -1;
     }
     const bool is_told = *config->join != '\0' || *config->initial_cluster != '\0';
     const struct joiner_options options = {
+        .asker = &asker,
         .endpoints = joining->endpoints,
         .node = {.name = replica_name(replica),
                  .http_address = http_address,

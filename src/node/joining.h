@@ -13,13 +13,13 @@
 struct joining {
     struct joiner *joiner;
     const struct config *config;
-    struct tls *tls; /* NULL: there is none */
     struct replica *replica;
     const char *http_address, *raft_address; /* Advertised */
     const char *etcd_address;                /* The same; empty: none */
     char endpoints[16384];                   /* To ask: two settings and the members */
-    char founder[256]; /* The first node in initial_cluster; empty if not set */
-    bool founds;       /* This node founds the cluster of initial_cluster */
+    char founder[256];  /* The first node in initial_cluster; empty if not set */
+    char obstacle[512]; /* Why joining_start() has failed */
+    bool founds;        /* This node founds the cluster of initial_cluster */
 };
 
 /* Call this before the replica starts: reads from the settings who founds the cluster. */

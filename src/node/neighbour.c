@@ -40,18 +40,21 @@ static bool status_parse(const char *text, struct neighbour *ret_neighbour)
     return valid;
 }
 
-bool neighbour_ask(const char *address, uint32_t timeout_ms, struct neighbour *ret_neighbour)
+enum asker_result neighbour_ask(struct asker *asker, const char *address, uint32_t timeout_ms,
+                                struct neighbour *ret_neighbour)
 {
-    const struct tierkv_client_options options = {.endpoints = address, .timeout_ms = timeout_ms};
     struct tierkv_client *client;
-    if (tierkv_client_open(&options, &client) != 0) {
-        return false;
+    if (asker_client_open(asker, address, timeout_ms, &client) != 0) {
+        return ASKER_SILENCE;
     }
     char *text = NULL;
-    bool answers = tierkv_status(client, &text) == 0 && status_parse(text, ret_neighbour);
+    enum asker_result result = asker_judge(asker, address, client, tierkv_status(client, &text));
+    if (result == ASKER_ANSWERED && !status_parse(text, ret_neighbour)) {
+        result = ASKER_SILENCE;
+    }
     free(text);
     tierkv_client_close(client);
-    return answers;
+    return result;
 }
 
 bool neighbour_list_next(const char **list, char *ret_address, size_t size)

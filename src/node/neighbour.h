@@ -2,6 +2,8 @@
 #ifndef TIERKV_NODE_NEIGHBOUR_H
 #define TIERKV_NODE_NEIGHBOUR_H
 
+#include "node/asker.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -17,8 +19,9 @@ struct neighbour {
     char founder[256]; /* The node that it expects to found the cluster; may be empty */
 };
 
-/* Blocks for at most `timeout_ms`. Returns false if no TierKV node answers. */
-bool neighbour_ask(const char *address, uint32_t timeout_ms, struct neighbour *ret_neighbour);
+/* Blocks for at most `timeout_ms`. *ret_neighbour is set if the result is ASKER_ANSWERED. */
+enum asker_result neighbour_ask(struct asker *asker, const char *address, uint32_t timeout_ms,
+                                struct neighbour *ret_neighbour);
 
 /* Takes the next address from a list that is separated by commas. Returns false if there is none,
  * or if it is too long. */

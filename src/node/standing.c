@@ -53,7 +53,10 @@ static enum trust trust_find(const struct standing_options *options, const char 
                              struct standing *standing)
 {
     struct neighbour neighbour;
-    if (!neighbour_ask(address, ASK_TIMEOUT_MS, &neighbour)) {
+    const enum asker_result result =
+        neighbour_ask(options->asker, address, ASK_TIMEOUT_MS, &neighbour);
+    standing->barred |= result == ASKER_BARRED;
+    if (result != ASKER_ANSWERED) {
         return TRUST_NONE;
     }
     if (neighbour.cluster_id == 0) {
@@ -74,10 +77,9 @@ static void node_ask(const struct standing_options *options, const char *address
 {
     *standing->leader = '\0';
     const enum trust trust = trust_find(options, address, standing);
-    const struct tierkv_client_options client_options = {.endpoints = address,
-                                                         .timeout_ms = ASK_TIMEOUT_MS};
     struct tierkv_client *client;
-    if (trust == TRUST_NONE || tierkv_client_open(&client_options, &client) != 0) {
+    if (trust == TRUST_NONE ||
+        asker_client_open(options->asker, address, ASK_TIMEOUT_MS, &client) != 0) {
         return;
     }
     char *text = NULL;

@@ -6,6 +6,8 @@
 #ifndef TIERKV_NODE_STANDING_H
 #define TIERKV_NODE_STANDING_H
 
+#include "node/asker.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -17,9 +19,11 @@ struct standing {
     char address[256];  /* Of the node, as the leader knows it; empty unless it is a member */
     char leader[256];   /* The leader that answered; empty if unknown. All are client addresses */
     char stranger[256]; /* The first node of another cluster; empty if there was none */
+    bool barred;        /* A node could not be asked: see ASKER_BARRED */
 };
 
 struct standing_options {
+    struct asker *asker;
     const char *endpoints; /* Client addresses, separated by commas */
     const char *name;
     uint64_t cluster_id; /* The node's own cluster; 0 if unknown */

@@ -19,7 +19,9 @@ static void address_visit(struct survey *survey, const char *address, bool first
 {
     const struct survey_options *options = survey->options;
     struct neighbour neighbour;
-    const bool answers = neighbour_ask(address, ASK_TIMEOUT_MS, &neighbour);
+    const enum asker_result result =
+        neighbour_ask(options->asker, address, ASK_TIMEOUT_MS, &neighbour);
+    const bool answers = result == ASKER_ANSWERED;
     const bool self = strcmp(address, options->http_address) == 0 ||
                       (answers && neighbour.incarnation == options->incarnation);
     if (first) {
@@ -35,7 +37,9 @@ static void address_visit(struct survey *survey, const char *address, bool first
     survey->any_in_cluster |= answers && !neighbour.empty;
     survey->n_empty += answers && neighbour.empty;
     if (!answers) {
-        snprintf(survey->obstacle, sizeof(survey->obstacle), "%s does not answer", address);
+        snprintf(survey->obstacle, sizeof(survey->obstacle), "%s %s", address,
+                 result == ASKER_BARRED ? "cannot be asked; another warning says why"
+                                        : "does not answer");
     } else if (*neighbour.founder != '\0' && strcmp(neighbour.founder, survey->first) != 0) {
         snprintf(
             survey->obstacle, sizeof(survey->obstacle),

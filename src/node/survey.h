@@ -10,6 +10,7 @@
 #include "node/neighbour.h"
 
 struct survey_options {
+    struct asker *asker;
     const char *endpoints; /* Client addresses, separated by commas */
     bool founding;         /* The list is initial_cluster */
     const char *http_address;
