@@ -19,7 +19,7 @@
     X(CLI_UNAVAILABLE, 3, "no server answered, or the cluster cannot serve now")                   \
     X(CLI_REFUSED, 4, "the server refused the request")                                            \
     X(CLI_OUTCOME_UNKNOWN, 5, "the write may or may not have happened")                            \
-    X(CLI_FAILED, 6, "another failure: input, output, memory, an answer not understood")
+    X(CLI_FAILED, 6, "another failure: input, output, memory, TLS, an answer not understood")
 
 enum cli_exit {
 #define X(name, code, meaning) name = code,
@@ -36,12 +36,15 @@ struct cli {
     bool json, help, version, force, check, keys, prefix, initial;
     uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease;
     const char *delimiter, *exec;
-    const char *from_etcd, *from_consul, *only, *user, *password_file; /* Of import */
+    const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
     bool follow, delete, skip;
     const char *folder; /* Of certificates */
     uint64_t days;
     bool renew;
     enum tierkv_level level;
+    struct tierkv_security security; /* See identity.h */
+    const char *token_file, *password_file;
+    char *secret; /* A password or token that was read, for `security` */
     struct tierkv_client *client;
 };
 

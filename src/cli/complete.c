@@ -1,5 +1,6 @@
 /* tierkv complete: what may stand at a place of a command line, for the shell (deploy/completion/tierkv).
  * The arguments are the number of the word and all words. Prints one candidate a line. */
+#include "cli/identity.h"
 #include "cli/options.h"
 
 #include <stdlib.h>
@@ -23,19 +24,18 @@ static void verbs_print(const char *word)
 }
 
 /* Keys are named up to the next slash, as folders are. */
-static void keys_print(const struct cli *cli, const char *word)
+static void keys_print(struct cli *cli, const char *word)
 {
     struct tierkv_client *client = NULL;
     struct tierkv_rows *rows = NULL;
-    const struct tierkv_client_options options = {.endpoints = cli->endpoints,
-                                                  .timeout_ms = TIMEOUT_MS};
     const struct tierkv_list_options list = {.prefix = word,
                                              .prefix_len = strlen(word),
                                              .level = TIERKV_LEVEL_STALE,
                                              .limit = KEYS_MAX,
                                              .keys_only = 1,
                                              .delimiter = "/"};
-    if (tierkv_client_open(&options, &client) != 0) {
+    if (identity_read(cli, false) != CLI_OK ||
+        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &client) != 0) {
         return;
     }
     if (tierkv_list(client, &list, &rows) == 0) {

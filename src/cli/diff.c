@@ -203,8 +203,8 @@ int cli_run_import(struct cli *cli, char **arguments, int n)
     if (n_sources != 1) {
         return cli_usage_error("import needs one of FILE, --from-etcd and --from-consul", "");
     }
-    if (cli->from_etcd == NULL && (cli->user != NULL || cli->password_file != NULL)) {
-        return cli_usage_error("--user and --password-file are for --from-etcd", "");
+    if (cli->from_etcd == NULL && (cli->etcd_user != NULL || cli->etcd_password_file != NULL)) {
+        return cli_usage_error("--etcd-user and --etcd-password-file are for --from-etcd", "");
     }
     if (n == 0) {
         return import_copy(cli);

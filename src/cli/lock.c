@@ -6,6 +6,7 @@
  *
  * The command has a process group of its own, so that all that it started ends with it. Signals to tierkv
  * are passed on. */
+#include "cli/identity.h"
 #include "cli/options.h"
 
 #include <errno.h>
@@ -85,10 +86,8 @@ static void *lease_keep(void *argument)
     struct holding *holding = argument;
     struct tierkv_client *client = NULL;
     const uint64_t timeout_ms = holding->ttl_ms / 3;
-    const struct tierkv_client_options options = {
-        .endpoints = holding->cli->endpoints,
-        .timeout_ms = (uint32_t)(timeout_ms < CLI_DAY_MS ? timeout_ms : CLI_DAY_MS)};
-    if (tierkv_client_open(&options, &client) != 0) {
+    if (identity_client_open(holding->cli, holding->cli->endpoints,
+                             timeout_ms < CLI_DAY_MS ? timeout_ms : CLI_DAY_MS, &client) != 0) {
         command_end(holding, "out of memory");
         return NULL;
     }

@@ -2,6 +2,7 @@
  * the exit code. */
 #include "cli/cli.h"
 
+#include "cli/identity.h"
 #include "cli/options.h"
 
 #include <fcntl.h>
@@ -133,6 +134,20 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     return -1;
 }
 
+static int client_open(struct cli *cli)
+{
+    const int code = identity_read(cli, true);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const int status = identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client);
+    if (status == TIERKV_INVALID) {
+        return cli_usage_error("--endpoints must be HOST:PORT[,HOST:PORT]..., not ",
+                               cli->endpoints);
+    }
+    return status == 0 ? CLI_OK : cli_report(cli, status);
+}
+
 int main(int argc, char **argv)
 {
     if (!reserve_descriptors()) {
@@ -149,19 +164,11 @@ int main(int argc, char **argv)
     if (code >= 0 || verb == NULL) {
         return code;
     }
-    if (verb->is_local) {
-        return verb->run(&cli, argv + first, argc - first);
+    code = verb->is_local ? CLI_OK : client_open(&cli);
+    if (code == CLI_OK) {
+        code = verb->run(&cli, argv + first, argc - first);
     }
-    struct tierkv_client_options options = {.endpoints = cli.endpoints,
-                                            .timeout_ms = (uint32_t)cli.timeout_ms};
-    int status = tierkv_client_open(&options, &cli.client);
-    if (status == TIERKV_INVALID) {
-        return cli_usage_error("--endpoints must be HOST:PORT[,HOST:PORT]..., not ", cli.endpoints);
-    }
-    if (status != 0) {
-        return cli_report(&cli, status);
-    }
-    code = verb->run(&cli, argv + first, argc - first);
     tierkv_client_close(cli.client);
+    identity_close(&cli);
     return code;
 }

@@ -41,13 +41,27 @@ struct cli_option {
 
 static const struct cli_option options[] = {
     {"endpoints", 'e', "LIST", KIND_TEXT, AT(endpoints), "",
-     "Nodes to ask: HOST:PORT[,HOST:PORT]... Default: the environment variable TIERKV_ENDPOINTS, "
+     "Nodes to ask: [https://]HOST:PORT, with commas between them. Default: the environment "
+     "variable TIERKV_ENDPOINTS, "
      "else " CLI_ENDPOINTS_DEFAULT "."},
     {"output", 'o', "FORMAT", KIND_OUTPUT, AT(json), "", "text (default) or json."},
     {"json", 0, NULL, KIND_FLAG, AT(json), "", "The same as -o json."},
     {"timeout", 't', "TIME", KIND_TIME, AT(timeout_ms), "",
      "Time for the whole command, such as 500ms, 5s (default) or 1m. For commands that go on for "
      "long: time without an answer."},
+    {"authority", 0, "FILE", KIND_TEXT, AT(security.authority), "",
+     "Use TLS, and trust only servers with a certificate of this authority (TIERKV_AUTHORITY)."},
+    {"certificate", 0, "FILE", KIND_TEXT, AT(security.certificate), "",
+     "Use TLS, and show this certificate (TIERKV_CERTIFICATE)."},
+    {"key", 0, "FILE", KIND_TEXT, AT(security.key), "", "The key of the certificate (TIERKV_KEY)."},
+    {"token", 0, "TOKEN", KIND_TEXT, AT(security.token), "",
+     "A token or a login. Other users of this machine can see an option, so prefer TIERKV_TOKEN."},
+    {"token-file", 0, "FILE", KIND_TEXT, AT(token_file), "",
+     "The same from the first line of FILE (TIERKV_TOKEN_FILE)."},
+    {"user", 'u', "NAME", KIND_TEXT, AT(security.user), "",
+     "Be this user (TIERKV_USER). The password comes from TIERKV_PASSWORD, or is asked for."},
+    {"password-file", 0, "FILE", KIND_TEXT, AT(password_file), "",
+     "Read that password from the first line of FILE (TIERKV_PASSWORD_FILE)."},
     {"help", 'h', NULL, KIND_HELP, 0, "", "Print help, also for one command."},
     {"version", 'V', NULL, KIND_VERSION, 0, "", "Print the version."},
     {"level", 'l', "LEVEL", KIND_LEVEL, AT(level), "get list history backup export diff",
@@ -76,9 +90,9 @@ static const struct cli_option options[] = {
     {"skip", 0, NULL, KIND_FLAG, AT(skip), "import",
      "Leave out keys and values that this cluster cannot take. Without it they end the "
      "import."},
-    {"user", 0, "NAME", KIND_TEXT, AT(user), "import",
+    {"etcd-user", 0, "NAME", KIND_TEXT, AT(etcd_user), "import",
      "User of etcd. The password comes from the environment variable ETCDCTL_PASSWORD."},
-    {"password-file", 0, "FILE", KIND_TEXT, AT(password_file), "import",
+    {"etcd-password-file", 0, "FILE", KIND_TEXT, AT(etcd_password_file), "import",
      "Read the password from the first line of FILE instead."},
     {"after", 0, "REVISION", KIND_NUMBER, AT(after), "watch",
      "Also changes of the past: all after this revision."},

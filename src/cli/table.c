@@ -158,6 +158,7 @@ const struct cli_verb cli_verbs[] = {
      .n_least = 3,
      .n_most = INT_MAX,
      .run = cli_run_complete,
+     .is_local = true,
      .has_command = true},
     {.name = NULL},
 };

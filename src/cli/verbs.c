@@ -1,4 +1,5 @@
 /* What each verb does: one call of libtierkv and one way of printing its result. */
+#include "cli/identity.h"
 #include "cli/options.h"
 #include "cli/rows.h"
 
@@ -156,12 +157,14 @@ static void leader_elsewhere(const char *members, char *ret_address, size_t size
 
 static void leader_ask(const struct cli *cli, char **text)
 {
-    char address[256], *answer;
-    struct tierkv_client_options options = {.endpoints = address, .timeout_ms = cli->timeout_ms};
+    char address[256], endpoint[ENDPOINT_BYTES_MAX + 8], *answer;
     struct tierkv_client *client;
 
     leader_elsewhere(*text, address, sizeof(address));
-    if (*address == '\0' || tierkv_client_open(&options, &client) != 0) {
+    /* In the same way as the node that has answered: credentials never go on without TLS. */
+    const bool is_tls = endpoint_is_tls(cli->client->endpoints.texts[cli->client->cursor]);
+    snprintf(endpoint, sizeof(endpoint), "%s%s", is_tls ? ENDPOINT_TLS : "http://", address);
+    if (*address == '\0' || identity_client_open(cli, endpoint, cli->timeout_ms, &client) != 0) {
         return;
     }
     if (tierkv_members(client, &answer) == 0) {

@@ -347,7 +347,7 @@ static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
     assert_int_equal(process_wait(import, WAIT_MS_MAX), CLI_REFUSED);
     IMPORT(0, "3 deleted", "--from-consul", source, "--delete", "--force");
 
-    IMPORT(CLI_USAGE, "are for --from-etcd", "--from-consul", source, "--user", "a");
+    IMPORT(CLI_USAGE, "are for --from-etcd", "--from-consul", source, "--etcd-user", "a");
     IMPORT(CLI_USAGE, "are not for a file", output, "--prefix", "a");
     expect(
         0, "--from-consul",

@@ -39,15 +39,16 @@ enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json
         return source_fail(source, SOURCE_ANEW, "%s: %s", endpoint, message);
     }
     if (says(message, "user name is empty")) {
-        return source_fail(source, SOURCE_REFUSED,
-                           "%s requires a user: name one with --user, and set " PASSWORD_VARIABLE,
-                           endpoint);
+        return source_fail(
+            source, SOURCE_REFUSED,
+            "%s requires a user: name one with --etcd-user, and set " PASSWORD_VARIABLE, endpoint);
     }
     if (says(message, "permission denied")) {
-        return source_fail(source, SOURCE_REFUSED,
-                           "%s: the user may not read all of these keys: name another --user, or a "
-                           "--prefix",
-                           endpoint);
+        return source_fail(
+            source, SOURCE_REFUSED,
+            "%s: the user may not read all of these keys: name another --etcd-user, or a "
+            "--prefix",
+            endpoint);
     }
     if (says(message, "invalid auth token") || says(message, "revision in header is old") ||
         says(message, "auth store is old")) {
@@ -227,17 +228,18 @@ static int password_read(const struct cli *cli, struct etcd *etcd)
 {
     const char *given = getenv(PASSWORD_VARIABLE);
     size_t n;
-    etcd->user = cli->user;
-    if (cli->user == NULL) {
-        return cli->password_file == NULL ? CLI_OK
-                                          : source_open_fail("--password-file", "needs --user");
+    etcd->user = cli->etcd_user;
+    if (cli->etcd_user == NULL) {
+        return cli->etcd_password_file == NULL
+                   ? CLI_OK
+                   : source_open_fail("--etcd-password-file", "needs --etcd-user");
     }
-    if (strchr(cli->user, ':') != NULL) {
-        return source_open_fail("--user", "is only the name; the password belongs into "
-                                          "the environment variable " PASSWORD_VARIABLE);
+    if (strchr(cli->etcd_user, ':') != NULL) {
+        return source_open_fail("--etcd-user", "is only the name; the password belongs into "
+                                               "the environment variable " PASSWORD_VARIABLE);
     }
-    if (cli->password_file != NULL) {
-        int code = cli_file_read(cli->password_file, PASSWORD_BYTES_MAX, &etcd->password, &n);
+    if (cli->etcd_password_file != NULL) {
+        int code = cli_file_read(cli->etcd_password_file, PASSWORD_BYTES_MAX, &etcd->password, &n);
         if (code == CLI_OK) {
             etcd->password[strcspn(etcd->password, "\r\n")] = '\0';
         }
@@ -247,8 +249,9 @@ static int password_read(const struct cli *cli, struct etcd *etcd)
     return etcd->password != NULL
                ? CLI_OK
                : source_open_fail(
-                     "--user", "needs a password: set the environment variable " PASSWORD_VARIABLE
-                               ", or name a --password-file");
+                     "--etcd-user",
+                     "needs a password: set the environment variable " PASSWORD_VARIABLE
+                     ", or name an --etcd-password-file");
 }
 
 int etcd_open(const struct cli *cli, struct source **ret_source)

@@ -42,7 +42,7 @@ enum source_status source_strange(struct source *source, const struct fetch *fet
     if (memmem(text, n, "CommonName", 10) != NULL) {
         return source_fail(
             source, SOURCE_REFUSED,
-            "%s takes no user from a certificate: use one without a common name, and --user",
+            "%s takes no user from a certificate: use one without a common name, and --etcd-user",
             fetch_endpoint(fetch));
     }
     return source_fail(source, SOURCE_REFUSED, "%s does not answer as %s does (status %ld): %s",
