@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "raft/takeover/takeover.h"
 #include "raft/transfer/manifest.h"
+#include "security/tls/tls.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -17,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 /* ---- Starting and stopping ---- */
 
@@ -285,12 +287,42 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
     return 0;
 }
 
+/* Peers would refuse a node whose certificate does not name it. */
+static int certificate_check(struct tls *tls, const char *name, char *error_text,
+                             size_t error_text_size)
+{
+    if (tls_mode(tls, TLS_PEERS) == TLS_OFF || tls_is_node(tls, name)) {
+        return 0;
+    }
+    const struct tls_side_options *peers = tls_side_options(tls, TLS_PEERS);
+    snprintf(error_text, error_text_size,
+             "%s is not a certificate of this node, %s. It needs the DNS name %s" TLS_NODE_SUFFIX
+             " and the signature of the peers' authority: `tierkv certificates node %s` makes one",
+             peers->certificate, name, name, name);
+    return -1;
+}
+
+/* A new directory does not get a name that the certificate lacks, since the name can never change. */
+static int own_identity_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const struct replica_options *options = &replica->options;
+    const char *name = *options->name != '\0' ? options->name : IDENTITY_NAME_DEFAULT;
+    if (access(options->identity_path, F_OK) != 0 && identity_name_valid(name) &&
+        certificate_check(options->tls, name, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (identity_open(options->identity_path, options->name, &replica->identity, error_text,
+                      error_text_size) != 0) {
+        return -1;
+    }
+    return certificate_check(options->tls, replica->identity.name, error_text, error_text_size);
+}
+
 /* Opens the files, which need no loop. */
 static int files_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct replica_options *options = &replica->options;
-    if (identity_open(options->identity_path, options->name, &replica->identity, error_text,
-                      error_text_size) != 0) {
+    if (own_identity_open(replica, error_text, error_text_size) != 0) {
         return -1;
     }
     own_member_open(replica);
@@ -317,8 +349,9 @@ static int loop_and_peers_open(struct replica *replica, char *error_text, size_t
         return -1;
     }
     replica->stage = REPLICA_STAGE_HANDLES;
-    if (wire_open(&replica->loop.uv, replica->options.raft_listen, &replica_loop_wire_callbacks,
-                  replica, &replica->wire, error_text, error_text_size) != 0) {
+    if (wire_open(&replica->loop.uv, replica->options.raft_listen, replica->options.tls,
+                  &replica_loop_wire_callbacks, replica, &replica->wire, error_text,
+                  error_text_size) != 0) {
         return -1;
     }
     replica->stage = REPLICA_STAGE_WIRE;

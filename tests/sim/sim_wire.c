@@ -12,8 +12,9 @@ struct wire {
     struct sim_node *node;
 };
 
-int wire_open(uv_loop_t *loop, const char *listen, const struct wire_callbacks *callbacks,
-              void *context, struct wire **ret_wire, char *error_text, size_t error_text_size)
+int wire_open(uv_loop_t *loop, const char *listen, struct tls *tls,
+              const struct wire_callbacks *callbacks, void *context, struct wire **ret_wire,
+              char *error_text, size_t error_text_size)
 {
     struct sim_node *node = sim_node_current;
     struct wire *wire = calloc(1, sizeof(*wire));
@@ -43,6 +44,12 @@ int wire_start(struct wire *wire, raft_id id, const char *address)
 int wire_send(struct wire *wire, const struct raft_message *message, wire_done done, void *owner)
 {
     return sim_network_send(&wire->node->endpoint, message, done, owner);
+}
+
+/* Simulated connections are plain. */
+struct channel *wire_channel_take(struct wire *wire)
+{
+    return NULL;
 }
 
 void wire_close(struct wire *wire)

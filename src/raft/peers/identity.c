@@ -14,9 +14,8 @@
 #include <xxhash.h>
 
 /* Format 1 has the same fields; release 0.1 knows no other. */
-#define FORMAT       2
-#define TEXT_BYTES   512
-#define NAME_DEFAULT "node1"
+#define FORMAT     2
+#define TEXT_BYTES 512
 
 static const char *const recovery_names[] = {[IDENTITY_RECOVERY_UNKNOWN] = "unknown",
                                              [IDENTITY_RECOVERY_ARMED] = "armed",
@@ -163,8 +162,8 @@ int identity_open(const char *path, const char *name, struct identity *ret_ident
         return -1;
     }
     if (access(path, F_OK) != 0 && errno == ENOENT) {
-        return identity_create(path, *name != '\0' ? name : NAME_DEFAULT, ret_identity, error_text,
-                               error_text_size);
+        return identity_create(path, *name != '\0' ? name : IDENTITY_NAME_DEFAULT, ret_identity,
+                               error_text, error_text_size);
     }
     json_error_t error;
     json_t *object = json_load_file(path, 0, &error);

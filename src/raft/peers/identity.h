@@ -17,6 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define IDENTITY_NAME_DEFAULT "node1"
+
 /* How far the last recovery from a lost majority has come: members/recovery.c. */
 enum identity_recovery {
     IDENTITY_RECOVERY_UNKNOWN, /* An earlier program wrote the file */

@@ -5,6 +5,7 @@
 #ifndef TIERKV_RAFT_PEERS_RECEIVER_H
 #define TIERKV_RAFT_PEERS_RECEIVER_H
 
+#include "raft/peers/channel.h"
 #include "raft/peers/preamble.h"
 
 #include <raft.h>
@@ -21,9 +22,10 @@ struct receivers {
     char buffer[64 << 10]; /* For bytes between read and decoder */
 };
 
-/* Reads from a connection with this preamble. Takes ownership of the stream. If there are too many
- * connections already, closes it. */
-void receivers_add(struct receivers *receivers, const struct preamble *preamble, uv_tcp_t *stream);
+/* Reads from a connection with this preamble. Takes ownership of the stream, and of the channel,
+ * which may be NULL. If there are too many connections already, closes it. */
+void receivers_add(struct receivers *receivers, const struct preamble *preamble, uv_tcp_t *stream,
+                   struct channel *channel);
 /* Closes all connections. `received` is not called any more. */
 void receivers_close(struct receivers *receivers);
 

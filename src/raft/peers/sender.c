@@ -1,7 +1,6 @@
 /* See sender.h. */
 #include "raft/peers/sender.h"
 
-#include "raft/peers/connect.h"
 #include "raft/peers/messages.h"
 #include "raft/peers/stream.h"
 
@@ -15,8 +14,10 @@
 #define WAIT_MS_MAX 1000
 /* How many addresses of a peer's name attempts begin with in turn. */
 #define ADDRESSES_MAX 16
+/* With TLS, a longer message takes several writes. A piece also waits while libuv has this much. */
+#define PIECE_BYTES_MAX (1u << 20)
 
-/* One write to the connection. After it was given up, it remains until libuv has done with it. */
+/* One message. Without TLS it is one write: after it was given up, it remains until libuv has done with it. */
 struct sending {
     uv_write_t write;
     struct sender *sender; /* NULL: given up */
@@ -26,7 +27,15 @@ struct sending {
     uint64_t since_ms;
     bool written; /* libuv has it, and returns it */
     size_t n_buffers;
+    size_t n_encrypted; /* Buffers that are encrypted to their end */
     uv_buf_t buffers[]; /* The bytes of the first one come after the buffers */
+};
+
+/* One write of encrypted bytes. It remains until libuv has done with it. */
+struct piece {
+    uv_write_t write;
+    uv_buf_t bytes;
+    bool ends_message;
 };
 
 struct sender {
@@ -35,15 +44,18 @@ struct sender {
     uv_loop_t *loop;
     raft_id peer;
     char *address;
-    struct connect *connect; /* The attempt that is under way */
+    struct call *call;       /* The attempt that is under way */
     uv_tcp_t *stream;        /* NULL: not connected */
+    struct channel *channel; /* NULL: not connected by TLS */
     char unexpected[8];      /* What the peer sends: nothing */
     uv_timer_t pause;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
-    unsigned n_late;       /* Number of attempts that ran out of time */
-    /* In order. Without a connection all wait; with one, libuv has them all. */
+    unsigned n_passed;     /* How often an attempt has given up one of the name's addresses */
+    /* In order. Without a connection all wait; with a plain one, libuv has them all. */
     struct sending *first;
     struct sending **end;
+    struct sending *unencrypted; /* With TLS: the first one that libuv does not have whole */
+    size_t pieces_bytes;         /* Of the connection's pieces that libuv has */
 };
 
 /* ---- The queue ---- */
@@ -108,6 +120,10 @@ static void disconnect(struct sender *sender)
         stream_close(sender->stream);
         sender->stream = NULL;
     }
+    channel_free(sender->channel);
+    sender->channel = NULL;
+    sender->unencrypted = NULL;
+    sender->pieces_bytes = 0;
     while (sender->first != NULL) {
         first_give_up(sender);
     }
@@ -137,6 +153,87 @@ static int write_begin(struct sender *sender, struct sending *sending)
     return error;
 }
 
+/* Encrypts the next part of the message. NULL: out of memory. */
+static struct piece *piece_new(struct channel *channel, struct sending *sending)
+{
+    size_t left = 0;
+    for (size_t i = sending->n_encrypted; i < sending->n_buffers && left < PIECE_BYTES_MAX; i++) {
+        left += sending->buffers[i].len;
+    }
+    left = left < PIECE_BYTES_MAX ? left : PIECE_BYTES_MAX;
+    int error = channel_reserve(channel, left);
+    while (left > 0 && error == 0) {
+        uv_buf_t *buffer = &sending->buffers[sending->n_encrypted];
+        const size_t n = buffer->len < left ? buffer->len : left;
+        error = channel_write(channel, buffer->base, n);
+        buffer->base += n;
+        buffer->len -= n;
+        left -= n;
+        sending->n_encrypted += buffer->len == 0;
+    }
+    struct piece *piece = error == 0 && channel_flush(channel) == 0 ? malloc(sizeof(*piece)) : NULL;
+    if (piece != NULL) {
+        piece->write.data = piece;
+        piece->bytes.base = channel_take(channel, &piece->bytes.len);
+        piece->ends_message = sending->n_encrypted == sending->n_buffers;
+    }
+    return piece;
+}
+
+static void piece_free(struct piece *piece)
+{
+    free(piece->bytes.base);
+    free(piece);
+}
+
+static void on_piece_written(uv_write_t *write, int status);
+
+/* Encrypts and writes as long as the socket takes all. After a failure the connection cannot go on. Its end
+ * then comes through on_read, because no message may be given up within senders_send. */
+static void pieces_write(struct sender *sender)
+{
+    uv_stream_t *stream = (uv_stream_t *)sender->stream;
+    while (sender->unencrypted != NULL && sender->pieces_bytes < PIECE_BYTES_MAX &&
+           uv_stream_get_write_queue_size(stream) == 0) {
+        struct piece *piece = piece_new(sender->channel, sender->unencrypted);
+        if (piece == NULL ||
+            uv_write(&piece->write, stream, &piece->bytes, 1, on_piece_written) != 0) {
+            if (piece != NULL) {
+                piece_free(piece);
+            }
+            stream_break(sender->stream);
+            return;
+        }
+        sender->pieces_bytes += piece->bytes.len;
+        if (piece->ends_message) {
+            sender->unencrypted = sender->unencrypted->next;
+        }
+    }
+}
+
+static void on_piece_written(uv_write_t *write, int status)
+{
+    struct piece *piece = write->data;
+    /* The sender of a closed stream may be gone. */
+    struct sender *sender =
+        uv_is_closing((uv_handle_t *)write->handle) ? NULL : write->handle->data;
+    const bool ends_message = piece->ends_message;
+    const size_t bytes = piece->bytes.len;
+    piece_free(piece);
+    if (sender == NULL) {
+        return;
+    }
+    if (status != 0) {
+        disconnect(sender);
+        return;
+    }
+    sender->pieces_bytes -= bytes;
+    if (ends_message) {
+        first_give_up(sender);
+    }
+    pieces_write(sender);
+}
+
 static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
 {
     struct sender *sender = handle->data;
@@ -153,7 +250,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 }
 
 /* Writes the preamble, and then the messages that wait. */
-static int connection_begin(struct sender *sender)
+static int plain_begin(struct sender *sender)
 {
     unsigned char *head;
     struct sending *sending = sending_new(sender, 1, PREAMBLE_BYTES, &head);
@@ -161,35 +258,50 @@ static int connection_begin(struct sender *sender)
         return UV_ENOMEM;
     }
     struct preamble preamble = {.kind = PREAMBLE_RAFT, .destination = sender->peer};
-    sender->senders->introduce(sender->senders->context, sender->peer, &preamble);
+    sender->senders->calls.introduce(sender->senders->calls.context, sender->peer, &preamble);
     preamble_encode(&preamble, head);
     sending->next = sender->first;
     if (sender->first == NULL) {
         sender->end = &sending->next;
     }
     sender->first = sending;
-    sender->stream->data = sender;
-    int error = uv_read_start((uv_stream_t *)sender->stream, on_room, on_read);
+    int error = 0;
     for (; sending != NULL && error == 0; sending = sending->next) {
         error = write_begin(sender, sending);
     }
     return error;
 }
 
+static int connection_begin(struct sender *sender)
+{
+    sender->stream->data = sender;
+    int error = uv_read_start((uv_stream_t *)sender->stream, on_room, on_read);
+    if (error != 0) {
+        return error;
+    }
+    if (sender->channel == NULL) {
+        return plain_begin(sender);
+    }
+    sender->unencrypted = sender->first;
+    pieces_write(sender);
+    return 0;
+}
+
 static void attempt(struct sender *sender);
 
-static void on_attempted(void *owner, uv_tcp_t *stream, bool late)
+static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other)
 {
     struct sender *sender = owner;
-    sender->connect = NULL;
+    sender->call = NULL;
     sender->stream = stream;
+    sender->channel = channel;
     if (stream != NULL) {
         if (connection_begin(sender) != 0) {
             disconnect(sender);
         }
         return;
     }
-    sender->n_late += late;
+    sender->n_passed += try_other;
     while (sender->first != NULL && sender->first->since_ms + WAIT_MS_MAX <= uv_now(sender->loop)) {
         first_give_up(sender);
     }
@@ -208,7 +320,7 @@ static void on_pause_over(uv_timer_t *timer)
  * the pause has ended, and before on_pause_over. */
 static void attempt(struct sender *sender)
 {
-    if (sender->stream != NULL || sender->connect != NULL) {
+    if (sender->stream != NULL || sender->call != NULL) {
         return;
     }
     uint64_t now = uv_now(sender->loop);
@@ -218,10 +330,10 @@ static void attempt(struct sender *sender)
         return;
     }
     sender->attempted_ms = now;
-    sender->connect = connect_begin(sender->loop, sender->address, sender->n_late % ADDRESSES_MAX,
-                                    on_attempted, sender);
-    if (sender->connect == NULL) {
-        on_attempted(sender, NULL, false);
+    sender->call = call_begin(&sender->senders->calls, sender->peer, sender->address,
+                              sender->n_passed % ADDRESSES_MAX, on_attempted, sender);
+    if (sender->call == NULL) {
+        on_attempted(sender, NULL, NULL, false);
     }
 }
 
@@ -238,7 +350,7 @@ static struct sender *sender_new(struct senders *senders, raft_id peer, const ch
     sender->senders = senders;
     sender->next = senders->first;
     senders->first = sender;
-    sender->loop = senders->loop;
+    sender->loop = senders->calls.loop;
     sender->peer = peer;
     sender->end = &sender->first;
     uv_timer_init(sender->loop, &sender->pause);
@@ -258,8 +370,8 @@ static void sender_close(struct sender **link)
 {
     struct sender *sender = *link;
     *link = sender->next;
-    if (sender->connect != NULL) {
-        connect_cancel(sender->connect);
+    if (sender->call != NULL) {
+        call_cancel(sender->call);
     }
     disconnect(sender);
     uv_close((uv_handle_t *)&sender->pause, on_pause_closed);
@@ -296,7 +408,7 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
     for (size_t i = 0; i < n; i++) {
         payload_add(sending, message_payload(message, i));
     }
-    if (sender->stream != NULL && write_begin(sender, sending) != 0) {
+    if (sender->stream != NULL && sender->channel == NULL && write_begin(sender, sending) != 0) {
         free(sending);
         return RAFT_NOMEM;
     }
@@ -304,6 +416,10 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
     sending->owner = owner;
     *sender->end = sending;
     sender->end = &sending->next;
+    if (sender->channel != NULL && sender->unencrypted == NULL) {
+        sender->unencrypted = sending;
+        pieces_write(sender);
+    }
     if (!uv_is_active((uv_handle_t *)&sender->pause)) {
         attempt(sender);
     }

@@ -1,14 +1,18 @@
 /* Sends messages to peers, over one connection to each.
  *
  * A connection opens when there is a message to send. Messages are written in order, with their
- * payloads in place. A peer never sends on this connection, so anything to read means its end. All
+ * payloads in place. After the greeting a peer never sends, so anything to read means the connection's end. All
  * messages that wait for it are then given up at once. A message that finds no connection waits for
  * a second, because the peer may just be starting.
+ *
+ * With TLS a message is encrypted only when the socket has taken everything before it. So a peer that does
+ * not read costs at most 1 MiB beside its messages.
  *
  * The caller bounds the number of messages and their bytes. Raft loop only. */
 #ifndef TIERKV_RAFT_PEERS_SENDER_H
 #define TIERKV_RAFT_PEERS_SENDER_H
 
+#include "raft/peers/call.h"
 #include "raft/peers/wire.h"
 
 #include <raft.h>
@@ -16,12 +20,9 @@
 
 struct sender;
 
-/* The owner sets the members above `first`. */
+/* The owner fills in `calls`. */
 struct senders {
-    uv_loop_t *loop;
-    /* Fills in the preamble for a connection to that peer. */
-    void (*introduce)(void *context, raft_id peer, struct preamble *preamble);
-    void *context;
+    struct calls calls;
     struct sender *first; /* One for each peer that was ever sent a message */
 };
 

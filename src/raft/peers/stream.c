@@ -35,6 +35,34 @@ void stream_configure(uv_tcp_t *stream)
     }
 }
 
+static void on_output_sent(uv_write_t *write, int status)
+{
+    (void)status;
+    free(write->data);
+    free(write);
+}
+
+void stream_send_output(uv_tcp_t *stream, struct channel *channel)
+{
+    uv_buf_t output = {0};
+    output.base = channel_take(channel, &output.len);
+    uv_write_t *write = output.base != NULL ? malloc(sizeof(*write)) : NULL;
+    if (write == NULL || uv_write(write, (uv_stream_t *)stream, &output, 1, on_output_sent) != 0) {
+        free(output.base);
+        free(write);
+        return;
+    }
+    write->data = output.base;
+}
+
+void stream_break(uv_tcp_t *stream)
+{
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)stream, &fd) == 0) {
+        shutdown(fd, SHUT_RDWR);
+    }
+}
+
 static void stream_free(uv_handle_t *handle)
 {
     free(handle);

@@ -2,12 +2,18 @@
 #ifndef TIERKV_RAFT_PEERS_STREAM_H
 #define TIERKV_RAFT_PEERS_STREAM_H
 
+#include "raft/peers/channel.h"
+
 #include <uv.h>
 
 /* NULL: out of memory. */
 uv_tcp_t *stream_new(uv_loop_t *loop);
 /* To be called once the stream is connected. */
 void stream_configure(uv_tcp_t *stream);
+/* Sends the channel's output during a greeting. A failure shows when the stream is read. */
+void stream_send_output(uv_tcp_t *stream, struct channel *channel);
+/* Ends the connection, so that the next read reports it. The stream stays open. */
+void stream_break(uv_tcp_t *stream);
 /* Closes the stream and frees it. */
 void stream_close(uv_tcp_t *stream);
 

@@ -19,28 +19,41 @@ struct wire {
     struct acceptor *acceptor;
     struct senders senders;
     struct receivers receivers;
+    struct channel *state_channel; /* During serve_state, until it is taken */
 };
 
 /* Hands over a copy of the descriptor. libuv keeps its own until it closes the stream. */
-static void serve_state(struct wire *wire, const struct preamble *preamble, uv_tcp_t *stream)
+static void serve_state(struct wire *wire, const struct preamble *preamble, uv_tcp_t *stream,
+                        struct channel *channel)
 {
     uv_os_fd_t fd;
     int copy = uv_fileno((uv_handle_t *)stream, &fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
     stream_close(stream);
+    wire->state_channel = channel;
     if (copy >= 0) {
         wire->callbacks->serve_state(wire->context, preamble, copy);
     }
+    channel_free(wire_channel_take(wire));
 }
 
-static void on_accepted(void *context, const struct preamble *preamble, uv_tcp_t *stream)
+struct channel *wire_channel_take(struct wire *wire)
+{
+    struct channel *channel = wire->state_channel;
+    wire->state_channel = NULL;
+    return channel;
+}
+
+static void on_accepted(void *context, const struct preamble *preamble, uv_tcp_t *stream,
+                        struct channel *channel)
 {
     struct wire *wire = context;
     if (!wire->callbacks->admit(wire->context, preamble)) {
         stream_close(stream);
+        channel_free(channel);
     } else if (preamble->kind == PREAMBLE_STATE) {
-        serve_state(wire, preamble, stream);
+        serve_state(wire, preamble, stream, channel);
     } else {
-        receivers_add(&wire->receivers, preamble, stream);
+        receivers_add(&wire->receivers, preamble, stream, channel);
     }
 }
 
@@ -52,8 +65,9 @@ static void introduce(void *context, raft_id peer, struct preamble *preamble)
     wire->callbacks->introduce(wire->context, peer, preamble);
 }
 
-int wire_open(uv_loop_t *loop, const char *listen, const struct wire_callbacks *callbacks,
-              void *context, struct wire **ret_wire, char *error_text, size_t error_text_size)
+int wire_open(uv_loop_t *loop, const char *listen, struct tls *tls,
+              const struct wire_callbacks *callbacks, void *context, struct wire **ret_wire,
+              char *error_text, size_t error_text_size)
 {
     struct wire *wire = calloc(1, sizeof(*wire));
     if (wire == NULL) {
@@ -62,10 +76,12 @@ int wire_open(uv_loop_t *loop, const char *listen, const struct wire_callbacks *
     }
     wire->callbacks = callbacks;
     wire->context = context;
-    wire->senders = (struct senders){.loop = loop, .introduce = introduce, .context = wire};
+    wire->senders.calls =
+        (struct calls){.loop = loop, .tls = tls, .introduce = introduce, .context = wire};
     wire->receivers.received = callbacks->received;
     wire->receivers.context = context;
-    wire->acceptor = acceptor_open(loop, listen, on_accepted, wire, error_text, error_text_size);
+    wire->acceptor =
+        acceptor_open(loop, listen, tls, on_accepted, wire, error_text, error_text_size);
     if (wire->acceptor == NULL) {
         free(wire);
         return -1;

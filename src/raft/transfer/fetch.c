@@ -47,12 +47,12 @@ struct transfer_fetch {
     struct replica *replica;
     raft_id leader;
     _Atomic uint64_t waits_since_ms; /* For the leader, by clock_now_ms; 0: it does not wait */
-    unsigned char preamble[PREAMBLE_BYTES];
+    struct preamble preamble;
     char address[256];
     pthread_mutex_t mutex;
-    int fd;         /* -1: none. Guarded by the mutex */
-    bool cancelled; /* Guarded by the mutex */
-    bool deserted;  /* Cancelled because another node leads. Only the loop uses it */
+    struct link link; /* The mutex guards its descriptor */
+    bool cancelled;   /* Guarded by the mutex */
+    bool deserted;    /* Cancelled because another node leads. Only the loop uses it */
     _Atomic bool ended;
     bool succeeded;
     /* The manifest of a leader whose state is not newer than this node's; otherwise NULL. */
@@ -73,17 +73,18 @@ __attribute__((format(printf, 2, 3))) static bool fetch_fail(struct transfer_fet
     return false;
 }
 
-/* Publishes the socket, so that the loop can end a wait. False: the transfer is cancelled. */
+/* Publishes the socket in place of an earlier one, so that the loop can end a wait. False: the transfer is cancelled. */
 static bool socket_publish(struct transfer_fetch *fetch, int fd)
 {
     pthread_mutex_lock(&fetch->mutex);
-    fetch->fd = fd;
+    link_close(&fetch->link);
+    fetch->link.fd = fd;
     bool go_on = !fetch->cancelled;
     pthread_mutex_unlock(&fetch->mutex);
     return go_on;
 }
 
-static bool connect_to_leader(struct transfer_fetch *fetch)
+static bool socket_connect(struct transfer_fetch *fetch)
 {
     struct address address;
     if (!address_parse(fetch->address, &address)) {
@@ -101,11 +102,33 @@ static bool connect_to_leader(struct transfer_fetch *fetch)
     if (fd >= 0) {
         transfer_socket_configure(fd);
         atomic_store(&fetch->waits_since_ms, clock_now_ms());
-        ok = socket_publish(fetch, fd) && connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
-             transfer_send(fd, fetch->preamble, sizeof(fetch->preamble)) == 0;
+        ok = socket_publish(fetch, fd) && connect(fd, found->ai_addr, found->ai_addrlen) == 0;
     }
     freeaddrinfo(found);
     return ok || fetch_fail(fetch, "%s: %s", fetch->address, strerror(errno));
+}
+
+static bool connect_to_leader(struct transfer_fetch *fetch)
+{
+    struct tls *tls = fetch->replica->options.tls;
+    const enum tls_mode mode = tls_mode(tls, TLS_PEERS);
+    if (!socket_connect(fetch)) {
+        return false;
+    }
+    if (mode != TLS_OFF) {
+        const enum link_greeted greeted =
+            link_greet(&fetch->link, tls, &fetch->preamble, fetch->reason, sizeof(fetch->reason));
+        if (greeted != LINK_UNANSWERED || mode == TLS_REQUIRED) {
+            return greeted == LINK_GREETED;
+        }
+        if (!socket_connect(fetch)) {
+            return false;
+        }
+    }
+    unsigned char bytes[PREAMBLE_BYTES];
+    preamble_encode(&fetch->preamble, bytes);
+    return link_send(&fetch->link, bytes, sizeof(bytes)) == 0 ||
+           fetch_fail(fetch, "%s: %s", fetch->address, strerror(errno));
 }
 
 static int stream_read(void *context, void *bytes, size_t n)
@@ -116,7 +139,7 @@ static int stream_read(void *context, void *bytes, size_t n)
     while (n > 0 && error == 0) {
         size_t part = n < READ_BYTES_MAX ? n : READ_BYTES_MAX;
         atomic_store(&fetch->waits_since_ms, clock_now_ms());
-        error = transfer_receive(fetch->fd, to, part);
+        error = link_receive(&fetch->link, to, part);
         to += part;
         n -= part;
     }
@@ -235,9 +258,7 @@ static void *fetch_run(void *argument)
 
 static void fetch_free(struct transfer_fetch *fetch)
 {
-    if (fetch->fd >= 0) {
-        close(fetch->fd);
-    }
+    link_close(&fetch->link);
     free(fetch->manifest);
     pthread_mutex_destroy(&fetch->mutex);
     free(fetch);
@@ -252,14 +273,14 @@ static struct transfer_fetch *fetch_new(struct replica *replica, raft_id leader,
     }
     fetch->replica = replica;
     fetch->leader = leader;
-    fetch->fd = -1;
+    fetch->link.fd = -1;
     pthread_mutex_init(&fetch->mutex, NULL);
     snprintf(fetch->address, sizeof(fetch->address), "%s", address);
     struct preamble preamble = {
         .kind = PREAMBLE_STATE, .source = replica->identity.raft_id, .destination = leader};
     snprintf(preamble.address, sizeof(preamble.address), "%s", replica->options.raft_address);
     admission_introduce(replica, leader, &preamble);
-    preamble_encode(&preamble, fetch->preamble);
+    fetch->preamble = preamble;
     return fetch;
 }
 
@@ -308,8 +329,8 @@ static void fetch_cancel(struct transfer_fetch *fetch)
 {
     pthread_mutex_lock(&fetch->mutex);
     fetch->cancelled = true;
-    if (fetch->fd >= 0) {
-        shutdown(fetch->fd, SHUT_RDWR);
+    if (fetch->link.fd >= 0) {
+        shutdown(fetch->link.fd, SHUT_RDWR);
     }
     pthread_mutex_unlock(&fetch->mutex);
 }

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "raft/peers/wire.h"
 #include "raft/replica_private.h"
 #include "raft/transfer/manifest.h"
 
@@ -50,7 +51,7 @@ static void throttle(struct transfer_serving *serving, size_t n)
 static int stream_write(void *context, const void *bytes, size_t n)
 {
     struct transfer_serving *serving = context;
-    if (atomic_load(&serving->cancelled) || transfer_send(serving->fd, bytes, n) != 0) {
+    if (atomic_load(&serving->cancelled) || link_send(&serving->link, bytes, n) != 0) {
         return SINK_BROKEN;
     }
     throttle(serving, n);
@@ -161,7 +162,7 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
     serving->running = true;
     serving->replica = replica;
     serving->peer = preamble->source;
-    serving->fd = fd;
+    serving->link = (struct link){.fd = fd, .channel = wire_channel_take(replica->wire)};
     /* Any later checkpoint contains all that is durable now. */
     serving->hold = atomic_load(&replica->truncation.durable_index);
     pthread_mutex_init(&serving->mutex, NULL);
@@ -169,9 +170,10 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
     serving->began_ns = clock_now_ns();
     transfer_socket_configure(fd);
     log_info("state is being sent", LOG_HEX("raft_id", serving->peer),
-             LOG_TEXT("address", preamble->address));
+             LOG_TEXT("address", preamble->address),
+             LOG_TEXT("tls", serving->link.channel != NULL ? "yes" : "no"));
     if (pthread_create(&serving->thread, NULL, serving_run, serving) != 0) {
-        close(fd);
+        link_close(&serving->link);
         slot_free(serving);
     }
 }
@@ -228,7 +230,7 @@ void transfer_serve_poll(struct replica *replica)
             continue;
         }
         pthread_join(serving->thread, NULL);
-        close(serving->fd);
+        link_close(&serving->link);
         serving->running = false;
         serving->hold_until_ms = replica_now_ms(replica) + HOLD_MS_MAX;
     }
@@ -278,9 +280,9 @@ void transfer_serve_stop(struct replica *replica)
             atomic_store(&serving->cancelled, true);
             pthread_cond_signal(&serving->answered);
             pthread_mutex_unlock(&serving->mutex);
-            shutdown(serving->fd, SHUT_RDWR);
+            shutdown(serving->link.fd, SHUT_RDWR);
             pthread_join(serving->thread, NULL);
-            close(serving->fd);
+            link_close(&serving->link);
         }
         if (serving->used) {
             slot_free(serving);

@@ -8,11 +8,13 @@
  * switch makes it current, and the node starts again on it. After any failure the new state is
  * abandoned, and the transfer starts again. So a node always has the old state or the new one.
  *
- * On the wire after the preamble: u32 size of the manifest, manifest, checkpoint. */
+ * On the wire after the preamble: u32 size of the manifest, manifest, checkpoint. The connection uses
+ * TLS by the same rules as those for messages (peers/call.h). */
 #ifndef TIERKV_RAFT_TRANSFER_TRANSFER_H
 #define TIERKV_RAFT_TRANSFER_TRANSFER_H
 
 #include "raft/peers/preamble.h"
+#include "raft/transfer/link.h"
 
 #include <pthread.h>
 #include <raft.h>
@@ -34,7 +36,7 @@ struct transfer_serving {
     raft_index hold; /* Entries after this one must stay in the log */
     uint64_t hold_until_ms;
     pthread_t thread;
-    int fd;
+    struct link link;
     uint64_t began_ns; /* By clock_now_ns */
     uint64_t sent_bytes;
     _Atomic bool cancelled;
@@ -47,7 +49,7 @@ struct transfer_serving {
     size_t manifest_bytes;
 };
 
-/* Raft loop. Answers the request that came over `fd`, and takes ownership of it. */
+/* Raft loop. Answers the request that came over `fd`, and takes ownership of it and of its channel. For the wire's serve_state. */
 void transfer_serve(struct replica *replica, const struct preamble *preamble, int fd);
 /* Raft loop, after a wake-up. Answers the questions of the threads, and joins those that have
  * ended. */

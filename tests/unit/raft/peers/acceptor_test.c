@@ -45,7 +45,7 @@ static void expect_admitted(const char *const *addresses)
     uv_loop_t loop;
     several_addresses = addresses;
     assert_int_equal(uv_loop_init(&loop), 0);
-    if (wire_open(&loop, SEVERAL ":0", &callbacks, &n_asked, &wire, error_text,
+    if (wire_open(&loop, SEVERAL ":0", NULL, &callbacks, &n_asked, &wire, error_text,
                   sizeof(error_text)) != 0) {
         fail_msg("%s", error_text);
     }

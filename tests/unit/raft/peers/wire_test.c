@@ -77,7 +77,7 @@ static void end_open(struct fixture *fixture, struct end *end, raft_id id)
 {
     char error_text[256] = "";
 
-    if (wire_open(&fixture->loop, end->address, &callbacks, end, &end->wire, error_text,
+    if (wire_open(&fixture->loop, end->address, NULL, &callbacks, end, &end->wire, error_text,
                   sizeof(error_text)) != 0) {
         fail_msg("%s", error_text);
     }
