@@ -15,7 +15,8 @@
 #define RECORD_BYTES          16384
 #define RECORD_OVERHEAD_BYTES 22 /* Header, type and tag */
 /* A connection may last for years, and AES-GCM allows about 2^24 records for one key. */
-#define RECORDS_PER_KEY 16384
+#define RECORDS_PER_KEY     16384
+#define CIPHERS_WITHOUT_AES "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256"
 
 struct channel {
     struct tls *tls;
@@ -121,18 +122,14 @@ static bool hello_pad(SSL *ssl)
 
 static bool ssl_configure(SSL *ssl, enum tls_use use)
 {
-    const char *suites =
-        has_aes_instructions()
-            ? "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
-            : "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384";
-    SSL_clear_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE);
     if (use == TLS_CALL_PEERS) {
         SSL_set_connect_state(ssl);
     } else {
         SSL_set_accept_state(ssl);
     }
+    /* The contexts prefer AES-128-GCM, unless the caller does not. */
     return SSL_set_min_proto_version(ssl, TLS1_3_VERSION) == 1 &&
-           SSL_set_ciphersuites(ssl, suites) == 1 && SSL_set_num_tickets(ssl, 0) == 1 &&
+           (has_aes_instructions() || SSL_set_ciphersuites(ssl, CIPHERS_WITHOUT_AES) == 1) &&
            (use != TLS_CALL_PEERS || hello_pad(ssl));
 }
 

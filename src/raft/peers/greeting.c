@@ -75,12 +75,12 @@ static enum greeting_result judge(struct greeting *greeting, uint64_t raft_id, c
         channel_flush(channel) != 0) {
         return refuse_as_channel(greeting);
     }
-    const char *name = names.n > 0 ? names.names[0] : "nobody";
     switch (answer) {
     case ANSWER_NO_NODE:
-        return refuse(greeting, "its certificate is not a node's: it names %s", name);
+        return refuse(greeting,
+                      "its certificate is not a node's: it lacks a DNS name NAME" TLS_NODE_SUFFIX);
     case ANSWER_OTHER_NODE:
-        return refuse(greeting, "its certificate is another node's: it names %s", name);
+        return refuse(greeting, "its certificate is another node's: it names %s", names.names[0]);
     default:
         return GREETING_DONE;
     }

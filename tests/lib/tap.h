@@ -1,0 +1,19 @@
+/* Passes connections on to a port of 127.0.0.1, and counts how often a text goes by in either direction.
+ * A thread of its own does that. */
+#ifndef TIERKV_TESTS_TAP_H
+#define TIERKV_TESTS_TAP_H
+
+#include <stdint.h>
+
+struct tap;
+
+/* `target` is 127.0.0.1:PORT. `text` must outlive the tap, and its first character must not come again
+ * in it. */
+struct tap *tap_open(const char *target, const char *text);
+/* Where to connect in place of the target. Borrowed. */
+const char *tap_address(const struct tap *tap);
+/* How often the text has gone by since the last call. */
+uint64_t tap_take_count(struct tap *tap);
+void tap_close(struct tap *tap);
+
+#endif
