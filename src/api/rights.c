@@ -7,12 +7,14 @@
 #define ON_CLUSTER(methods, path, rights) ROUTE_RIGHT(methods, path, rights, GRANT_KEYS)
 
 static const struct route_right rows[] = {
-    ON_KEYS(NULL, "/key/*", RIGHTS_ON_KEYS),
-    ON_KEYS(NULL, "/key", RIGHT_READ | RIGHT_WRITE),
-    ON_KEYS(NULL, "/txn", RIGHTS_ON_KEYS),
+    ON_KEYS("GET, HEAD", "/key/*", RIGHT_READ),
+    ON_KEYS(NULL, "/key/*", RIGHT_WRITE),
+    ON_KEYS("GET, HEAD", "/key", RIGHT_READ),
+    ON_KEYS(NULL, "/key", RIGHT_WRITE),
+    ON_KEYS(NULL, "/txn", RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK),
     ON_KEYS(NULL, "/watch", RIGHT_WATCH),
     ON_KEYS(NULL, "/history/*", RIGHT_READ),
-    ON_KEYS(NULL, "/lock/*", RIGHT_READ | RIGHT_LOCK),
+    ON_KEYS(NULL, "/lock/*", RIGHT_LOCK),
     ON_KEYS(NULL, "/lease", RIGHT_WRITE | RIGHT_LOCK),
     ON_KEYS(NULL, "/lease/*", RIGHT_WRITE | RIGHT_LOCK),
     ON_CLUSTER(NULL, "/livez", RIGHTS_PUBLIC),

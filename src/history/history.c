@@ -253,6 +253,20 @@ static void piece_read(struct history *history)
 
 /* ---- Queries ---- */
 
+static void authors_copy(const struct entry_change *change, struct history_version *version)
+{
+    _Static_assert(HISTORY_USER_BYTES_MAX == COMMAND_USER_BYTES_MAX, "every name fits");
+    version->author_len = change->author_len;
+    if (change->author_len > 0) {
+        memcpy(version->author, change->author, change->author_len);
+    }
+    if (change->signature.address != NULL) {
+        memcpy(version->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
+        memcpy(version->user, change->signature.user, change->signature.user_len);
+        version->user_len = change->signature.user_len;
+    }
+}
+
 static int version_add(void *context, const struct archive_change *change)
 {
     struct history_query *query = context;
@@ -288,10 +302,7 @@ static int version_add(void *context, const struct archive_change *change)
                                         .claims = change->entry.put.claims,
                                         .value_len = op->value_len,
                                         .value = value};
-    version->author_len = change->entry.author_len;
-    if (version->author_len > 0) {
-        memcpy(version->author, change->entry.author, version->author_len);
-    }
+    authors_copy(&change->entry, version);
     return 0;
 }
 

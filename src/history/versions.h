@@ -2,7 +2,10 @@
 #ifndef TIERKV_HISTORY_VERSIONS_H
 #define TIERKV_HISTORY_VERSIONS_H
 
+#include "base/source.h"
 #include "tiers/tiers.h"
+
+#define HISTORY_USER_BYTES_MAX 128
 
 struct history_version {
     uint64_t revision;
@@ -13,6 +16,10 @@ struct history_version {
     struct tiers_claims claims;
     unsigned char author[64]; /* Who asked for the change; author_len 0: nobody said so */
     size_t author_len;
+    /* The client, as the node that took the write has found it. user_len 0: it had no identity */
+    char user[HISTORY_USER_BYTES_MAX];
+    size_t user_len;
+    struct source source;
     size_t value_len;
     void *value; /* From malloc */
 };

@@ -264,6 +264,7 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
     *ret_change = (struct entry_change){
         .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},
         .time_ms = command.time_ms};
+    (void)command_signature_read(&command, &ret_change->signature);
     size_t before = number;
     for (size_t i = 0; i < command.n_ops; i++) { /* The last operation on a key counts */
         struct command_op op;

@@ -14,6 +14,7 @@
 #define TIERKV_HISTORY_VOLUME_H
 
 #include "command/outcome.h"
+#include "command/signature.h"
 #include "history/tree.h"
 
 struct command_decompressor;
@@ -61,7 +62,8 @@ struct entry_change {
     uint64_t time_ms;
     const void *author; /* author_len 0: not known */
     size_t author_len;
-    struct outcome_put put; /* Zeros: it is a delete, or not known */
+    struct command_signature signature; /* Zeros: there is none */
+    struct outcome_put put;             /* Zeros: it is a delete, or not known */
 };
 
 /* Finds what a row tells of. The change is valid until the next call. 0. -EBADMSG: damaged. Or

@@ -12,16 +12,29 @@ static struct hub *hub_of(const struct subscriber *subscriber)
     return subscriber->loop->watching->hub;
 }
 
+/* The range of a longest key ends with the next key, and so behind a grant of that key. */
+struct scope subscriber_scope(const struct range_keys *keys)
+{
+    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    if (keys->from_len == TIERS_KEY_BYTES_MAX &&
+        h2o_memis(end, range_prefix_end(keys->from, keys->from_len, end), keys->to, keys->to_len)) {
+        return scope_key(keys->from, keys->from_len);
+    }
+    return scope_keys(keys->from, keys->from_len, keys->to, keys->to_len);
+}
+
 int subscriber_check(struct subscriber *subscriber)
 {
+    if (subscriber->until_ms != 0 && clock_wall_ms() >= subscriber->until_ms) {
+        return SUBSCRIBER_UNKNOWN;
+    }
     const uint64_t version = loop_grants(subscriber->loop)->version + 1;
     if (subscriber->caller == NULL || subscriber->allowed_version == version) {
         return 0;
     }
-    const struct range_keys *keys = watcher_keys(&subscriber->watcher);
     const enum verdict verdict =
         caller_check(subscriber->loop, subscriber->caller, subscriber->rights,
-                     scope_keys(keys->from, keys->from_len, keys->to, keys->to_len));
+                     subscriber_scope(watcher_keys(&subscriber->watcher)));
     subscriber->allowed_version = verdict == VERDICT_ALLOWED ? version : 0;
     return verdict == VERDICT_ALLOWED   ? 0
            : verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN

@@ -27,11 +27,12 @@ struct subscriber {
     struct watcher watcher; /* First */
     const struct subscriber_type *type;
     struct loop *loop;
-    bool wants_previous; /* Set these three before subscriber_add() */
+    bool wants_previous; /* Set these four before subscriber_add() */
     /* It gets changes only while the caller has one of these rights on all its keys. The caller is borrowed;
      * NULL: the owner sees to that */
     const struct caller *caller;
     unsigned rights;
+    uint64_t until_ms; /* When the caller's login ends, in Unix time; 0: never */
 
     /* For subscriber.c */
     bool from_now; /* It has named no revision, and got nothing yet */
@@ -46,6 +47,8 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after);
 void subscriber_remove(struct subscriber *subscriber);
+/* The scope on which a subscriber of these keys needs its right. It points to their bounds. */
+struct scope subscriber_scope(const struct range_keys *keys);
 /* 0, SUBSCRIBER_UNKNOWN or SUBSCRIBER_DENIED. This is asked before each page. The owner asks now and then,
  * so that a quiet watch ends, too. */
 int subscriber_check(struct subscriber *subscriber);

@@ -124,7 +124,9 @@ void waiter_error(const struct waiter *waiter, enum waiter_end end, const char *
         *ret_message = "this node knows no leader: changes may be missing";
     } else if (end == WAITER_DENIED) {
         *ret_code = waiter->status == SUBSCRIBER_UNKNOWN ? "unauthenticated" : "forbidden";
-        *ret_message = "the right to watch these keys has ended";
+        *ret_message = waiter->status == SUBSCRIBER_UNKNOWN
+                           ? "the password, token or login is no longer valid"
+                           : "the right to watch these keys has ended";
     } else if (end == WAITER_AHEAD) {
         *ret_code = "not_leader";
         *ret_message = "this node lacks that revision: ask the leader";

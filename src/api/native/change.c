@@ -3,8 +3,12 @@
 #include "api/native/change.h"
 
 #include "api/native/value_answer.h"
+#include "base/metrics.h"
 #include "base/utf8.h"
+#include "http/caller.h"
+#include "http/json_text.h"
 #include "http/respond.h"
+#include "security/token.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -96,9 +100,24 @@ static XXH128_hash_t field_hash(const h2o_req_t *req, const h2o_token_t *token)
     return XXH3_128bits(req->headers.entries[i].value.base, req->headers.entries[i].value.len);
 }
 
+/* Gives each user ids of its own. Nobody can find a request that has the id of another user's, which XXH3
+ * alone would allow. */
+static void request_id_bind(const struct client_identity *identity, XXH128_canonical_t *id)
+{
+    char text[sizeof(*id) + 1 + sizeof(identity->name)];
+    const size_t name_len = strlen(identity->name);
+    unsigned char digest[GRANTS_DIGEST_BYTES];
+
+    memcpy(text, id, sizeof(*id));
+    text[sizeof(*id)] = identity->kind == IDENTITY_NODE ? 'n' : 'u';
+    memcpy(text + sizeof(*id) + 1, identity->name, name_len + 1);
+    token_digest(text, sizeof(*id) + 1 + name_len, digest);
+    memcpy(id, digest, sizeof(*id));
+}
+
 /* The request's id, if it has one: any text. A repeated request then gets its first answer. Only an
  * equal request is a repetition. One text for two writes would otherwise lose the second. */
-static void request_id_read(h2o_req_t *req, struct change *change)
+static void request_id_read(h2o_req_t *req, struct loop *loop, struct change *change)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT(HEADER_REQUEST), -1);
     XXH128_canonical_t *id;
@@ -116,6 +135,9 @@ static void request_id_read(h2o_req_t *req, struct change *change)
     };
     id = h2o_mem_alloc_pool(&req->pool, sizeof(*id));
     XXH128_canonicalFromHash(id, XXH3_128bits(parts, sizeof(parts)));
+    if (identity_is_checked(loop_grants(loop), &caller_of(req)->identity)) {
+        request_id_bind(&caller_of(req)->identity, id);
+    }
     *op_add(change) =
         (struct command_op){.type = COMMAND_OP_REQUEST, .key = id, .key_len = sizeof(*id)};
 }
@@ -212,14 +234,25 @@ bool change_read_fields(h2o_req_t *req, struct loop *loop, struct change *ret_ch
     ret_change->n = 0;
     ret_change->fence = SIZE_MAX;
     ret_change->is_plain = true;
-    request_id_read(req, ret_change);
+    request_id_read(req, loop, ret_change);
     return author_read(req, loop, ret_change);
+}
+
+/* A writer may learn the revision of its key, but no value, and nothing of other keys. */
+static bool change_is_permitted(h2o_req_t *req, struct loop *loop, struct scope key,
+                                const struct change_query *query)
+{
+    return caller_may(req, loop, RIGHT_WRITE, key) &&
+           (query->from == 0 || caller_may(req, loop, RIGHT_READ, key)) &&
+           (query->locked.n == 0 || caller_may(req, loop, RIGHT_READ | RIGHT_LOCK,
+                                               scope_key(query->locked.bytes, query->locked.n)));
 }
 
 bool change_read(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len,
                  struct change *ret_change)
 {
     if (!query_read_change(req, loop, &ret_change->query) ||
+        !change_is_permitted(req, loop, scope_key(key, key_len), &ret_change->query) ||
         !change_read_fields(req, loop, ret_change) ||
         !conditions_read(req, loop, key, key_len, ret_change)) {
         return false;
@@ -266,12 +299,12 @@ struct replica_operation *change_operation(struct change *change, const struct c
     return replica_command_new(is_plain ? COMMAND_WRITE : COMMAND_TXN, change->ops, change->n);
 }
 
-void change_refuse(struct request *request, const struct replica_operation *operation, size_t fence)
+static void change_refuse(struct request *request, const struct replica_operation *operation)
 {
     struct loop *loop = request->loop;
     h2o_req_t *req = request_take(request);
 
-    if (operation->refused_at == fence) {
+    if (operation->refused_at == request->fence) {
         respond_error(req, loop, 412, "lock_lost", "the lock is no longer the one of this token",
                       OUTCOME_NOT_APPLIED);
         return;
@@ -284,4 +317,26 @@ void change_refuse(struct request *request, const struct replica_operation *oper
                            ? "the key has another revision: see the ETag"
                            : "the key exists: see the ETag";
     respond_error(req, loop, 412, "changed", text, OUTCOME_NOT_APPLIED);
+}
+
+void change_replied(struct request *request, const struct replica_operation *operation)
+{
+    static const char before[] = "{\"revision\":", after[] = "}\n";
+    struct loop *loop = request->loop;
+    char text[sizeof(before) + JSON_NUMBER_BYTES + sizeof(after)], *end;
+
+    metrics_observe(METRIC_WRITE_LATENCY, loop->replies_us - request->began_us);
+    if (operation->status == REPLICA_REFUSED) {
+        change_refuse(request, operation);
+        return;
+    }
+    if (operation->status != 0) {
+        respond_replica_error(request, operation->status, true);
+        return;
+    }
+    memcpy(text, before, sizeof(before) - 1);
+    end = json_number_write(text + sizeof(before) - 1, operation->revision);
+    memcpy(end, after, sizeof(after) - 1);
+    end += sizeof(after) - 1;
+    respond_json(request_take(request), loop, 200, text, (size_t)(end - text));
 }

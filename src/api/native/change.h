@@ -26,8 +26,9 @@ struct change {
     bool is_plain; /* COMMAND_WRITE can express it */
 };
 
-/* Reads the query and the header fields, and sets everything but the change itself. Returns false if
- * something is not allowed. The request is then answered. */
+/* Reads the query and the header fields, and sets everything but the change itself. Checks the caller's
+ * rights on the keys, but not on the lease. Returns false if something is not allowed. The request is then
+ * answered. */
 bool change_read(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len,
                  struct change *ret_change);
 /* Reads only who asks and the request's id, from the header fields. */
@@ -36,8 +37,7 @@ bool change_read_fields(h2o_req_t *req, struct loop *loop, struct change *ret_ch
 uint64_t change_expires_ms(uint64_t ttl_ms);
 /* The operation that carries out this put or delete. NULL: out of memory. */
 struct replica_operation *change_operation(struct change *change, const struct command_op *op);
-/* Answers a write that was refused. `fence` as in struct change. */
-void change_refuse(struct request *request, const struct replica_operation *operation,
-                   size_t fence);
+/* Answers a write with its revision, or with why it has failed. request->fence as in struct change. */
+void change_replied(struct request *request, const struct replica_operation *operation);
 
 #endif

@@ -10,7 +10,9 @@
 #include "api/native/history.h"
 
 #include "api/native/keys.h"
+#include "api/native/permit.h"
 #include "api/native/value_answer.h"
+#include "base/utf8.h"
 #include "http/json_stream.h"
 #include "http/query.h"
 #include "http/respond.h"
@@ -23,6 +25,7 @@
 
 #define LIMIT_DEFAULT    100
 #define VALUES_BYTES_MAX (4u << 20)
+#define NAMES_BYTES_MAX  (COMMAND_AUTHOR_BYTES_MAX + HISTORY_USER_BYTES_MAX)
 
 /* Lives in the request's pool. Its parts are the key, the versions and the end. */
 struct answer {
@@ -37,7 +40,7 @@ struct answer {
     bool *is_base64;
     struct json_stream stream;
     /* Text of the stream */
-    char head[256 + ROW_NUMBERS_BYTES + JSON_ESCAPE_BYTES * 64 + JSON_SLACK_BYTES];
+    char head[384 + ROW_NUMBERS_BYTES + JSON_ESCAPE_BYTES * NAMES_BYTES_MAX + JSON_SLACK_BYTES];
     size_t left; /* Bytes of the whole answer still to come */
 };
 
@@ -78,16 +81,26 @@ static size_t time_write(char *out, size_t room, uint64_t time_ms)
     return n + (size_t)snprintf(out + n, room - n, ".%03uZ\"", (unsigned)(time_ms % 1000));
 }
 
+/* Writes a member, unless its text is empty. Returns its end. */
+static char *member_write(char *out, const char *head, const void *text, size_t n)
+{
+    if (n == 0) {
+        return out;
+    }
+    return stpcpy(json_text_write(stpcpy(out, head), text, utf8_prefix(text, n)), "\"");
+}
+
 static size_t author_write(char *out, const struct history_version *version)
 {
-    char *end = out;
+    static const struct source unknown;
+    char from[SOURCE_TEXT_BYTES];
+    const size_t from_len = memcmp(&version->source, &unknown, sizeof(unknown)) != 0
+                                ? source_text(&version->source, from)
+                                : 0;
+    char *end = member_write(out, ",\"by\":\"", version->author, version->author_len);
 
-    if (version->author_len == 0) {
-        return 0;
-    }
-    end = stpcpy(end, ",\"by\":\"");
-    end = json_text_write(end, (const char *)version->author, version->author_len);
-    return (size_t)(stpcpy(end, "\"") - out);
+    end = member_write(end, ",\"user\":\"", version->user, version->user_len);
+    return (size_t)(member_write(end, ",\"from\":\"", from, from_len) - out);
 }
 
 /* Writes a version up to its value. */
@@ -265,6 +278,9 @@ static void history_replied(struct request *request, const struct replica_operat
         respond_replica_error(request, operation->status, false);
         return;
     }
+    if (!permit_key(request, RIGHT_READ)) {
+        return;
+    }
     versions = &operation->history->versions;
     if (versions->n == 0) {
         request->oldest = versions->oldest;
@@ -308,6 +324,7 @@ void history_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
 
     if (!query_read_history(req, loop, &query) ||
         !key_decode(req, loop, path, path_len, &key, &key_len) ||
+        !caller_may(req, loop, RIGHT_READ, scope_key(key, key_len)) ||
         !key_is_answered_here(req, loop, &query)) {
         return;
     }

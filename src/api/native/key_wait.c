@@ -6,10 +6,13 @@
  * No change is missed: the request notes the applied revision before it reads, and waits for what
  * comes after that. An absent key may have been deleted after the client's revision, which only the
  * history knows. So it then waits from the client's revision on. So it does for a key that is older
- * than that revision: the client may have seen a write which a restore has lost. */
+ * than that revision: the client may have seen a write which a restore has lost.
+ *
+ * The caller needs the rights read and watch, for as long as it waits. */
 #include "api/native/key_wait.h"
 
 #include "api/native/keys.h"
+#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "base/clock.h"
 #include "http/forward.h"
@@ -56,12 +59,35 @@ static void not_found(h2o_req_t *req, struct loop *loop, uint64_t revision)
     value_answer_error(req, loop, TIERS_NOT_FOUND);
 }
 
+/* The waiter itself checks the right watch. False: the request was answered. */
+static bool may_still_read(struct waiter *waiter)
+{
+    const struct key_wait *wait = ((struct key_waiter *)waiter)->wait;
+    struct loop *loop = waiter->loop;
+    const enum verdict verdict =
+        caller_check(loop, caller_of(waiter->req), RIGHT_READ, scope_key(wait->key, wait->key_len));
+
+    if (verdict != VERDICT_ALLOWED) {
+        caller_refuse(waiter_take(waiter), loop, verdict, RIGHT_READ);
+    }
+    return verdict == VERDICT_ALLOWED;
+}
+
+static void look(struct waiter *waiter, uint64_t now_ms)
+{
+    (void)now_ms;
+    (void)may_still_read(waiter);
+}
+
 static void changed(struct waiter *waiter, struct watch_page *page)
 {
     struct key_wait *wait = ((struct key_waiter *)waiter)->wait;
     struct loop *loop = waiter->loop;
-    h2o_req_t *req = waiter_take(waiter);
 
+    if (!may_still_read(waiter)) {
+        return;
+    }
+    h2o_req_t *req = waiter_take(waiter);
     if (page->events[page->n - 1].deleted) {
         not_found(req, loop, page->revision);
     } else {
@@ -93,8 +119,12 @@ static void ended(struct waiter *waiter, enum waiter_end end)
     struct key_wait *wait = ((struct key_waiter *)waiter)->wait;
     struct loop *loop = waiter->loop;
     int status = waiter->status;
-    h2o_req_t *req = waiter_take(waiter);
 
+    if (end == WAITER_DENIED) {
+        waiter_refuse(waiter);
+        return;
+    }
+    h2o_req_t *req = waiter_take(waiter);
     if (end == WAITER_NO_LEADER) {
         respond_unavailable(req, loop, "no_leader", "no leader is known at the moment",
                             OUTCOME_NONE);
@@ -117,7 +147,7 @@ static void ended(struct waiter *waiter, enum waiter_end end)
 
 static void key_watch(h2o_req_t *req, struct loop *loop, struct key_wait *wait, uint64_t after)
 {
-    static const struct waiter_type type = {.deliver = changed, .end = ended};
+    static const struct waiter_type type = {.deliver = changed, .end = ended, .look = look};
     struct key_waiter *waiter = waiter_new(req, loop, sizeof(*waiter));
     unsigned char end[TIERS_KEY_BYTES_MAX + 1];
     const struct range_keys keys = {
@@ -131,6 +161,7 @@ static void key_watch(h2o_req_t *req, struct loop *loop, struct key_wait *wait, 
         return;
     }
     waiter->wait = wait;
+    waiter->waiter.subscriber.until_ms = permit_login_end_ms(req, loop);
     if (waiter_begin(&waiter->waiter, &type, &keys, after,
                      wait->until_ms > now ? wait->until_ms - now : 0)) {
         waiter_ready(&waiter->waiter);
@@ -186,7 +217,7 @@ static void confirmed(struct request *request, const struct replica_operation *o
 {
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, false);
-    } else {
+    } else if (permit_key(request, RIGHT_READ) && permit_key(request, RIGHT_WATCH)) {
         read_begin(request);
     }
 }
@@ -284,7 +315,9 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
     wait->wait_ms = WAIT_MS;
     wait->n_fields = req->res.headers.size;
     if (!query_parse(req, loop, wait) ||
-        !key_decode(req, loop, path, path_len, &key, &wait->key_len)) {
+        !key_decode(req, loop, path, path_len, &key, &wait->key_len) ||
+        !caller_may(req, loop, RIGHT_READ, scope_key(key, wait->key_len)) ||
+        !caller_may(req, loop, RIGHT_WATCH, scope_key(key, wait->key_len))) {
         return;
     }
     memcpy(wait->key, key, wait->key_len);

@@ -3,13 +3,14 @@
 
 #include "api/native/change.h"
 #include "api/native/past.h"
+#include "api/native/permit.h"
+#include "api/native/put.h"
 #include "api/native/txn.h"
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
 #include "http/body.h"
 #include "http/forward.h"
 #include "http/guard_body.h"
-#include "http/json_text.h"
 #include "http/query.h"
 #include "http/respond.h"
 
@@ -29,8 +30,12 @@ static void past_found(struct request *request, int status, const struct tiers_r
 {
     struct loop *loop = request->loop;
 
-    value_answer(request_take(request), loop, &request->query, request->head, request->key,
-                 request->key_len, status, record);
+    if (permit_key(request, RIGHT_READ)) {
+        value_answer(request_take(request), loop, &request->query, request->head, request->key,
+                     request->key_len, status, record);
+    } else if (status == 0) {
+        tiers_record_release(record);
+    }
 }
 
 static void read_begin(struct request *request)
@@ -51,7 +56,7 @@ static void consistent_replied(struct request *request, const struct replica_ope
     metrics_observe(METRIC_CONSISTENT_READ_LATENCY, request->loop->replies_us - request->began_us);
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, false);
-    } else {
+    } else if (permit_key(request, RIGHT_READ)) {
         read_begin(request);
     }
 }
@@ -88,7 +93,8 @@ static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, 
     bool head = method_is(req, "HEAD");
     struct request *request;
 
-    if (!key_is_answered_here(req, loop, query)) {
+    if (!caller_may(req, loop, RIGHT_READ, scope_key(key, key_len)) ||
+        !key_is_answered_here(req, loop, query)) {
         return;
     }
     if (query->level != URI_LEVEL_CONSISTENT && query->revision == 0) {
@@ -112,28 +118,6 @@ static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, 
 
 /* ---- Writes ---- */
 
-static void write_replied(struct request *request, const struct replica_operation *operation)
-{
-    static const char before[] = "{\"revision\":", after[] = "}\n";
-    struct loop *loop = request->loop;
-    char text[sizeof(before) + JSON_NUMBER_BYTES + sizeof(after)], *end;
-
-    metrics_observe(METRIC_WRITE_LATENCY, loop->replies_us - request->began_us);
-    if (operation->status == REPLICA_REFUSED) {
-        change_refuse(request, operation, request->fence);
-        return;
-    }
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, true);
-        return;
-    }
-    memcpy(text, before, sizeof(before) - 1);
-    end = json_number_write(text + sizeof(before) - 1, operation->revision);
-    memcpy(end, after, sizeof(after) - 1);
-    end += sizeof(after) - 1;
-    respond_json(request_take(request), loop, 200, text, (size_t)(end - text));
-}
-
 static void submit_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation)
 {
     struct request *request = request_new(req, loop);
@@ -142,7 +126,7 @@ static void submit_write(h2o_req_t *req, struct loop *loop, struct replica_opera
         replica_operation_free(operation);
         return;
     }
-    request_submit(request, operation, write_replied);
+    request_submit(request, operation, change_replied);
 }
 
 bool conditions_are_refused(h2o_req_t *req, struct loop *loop)
@@ -234,60 +218,6 @@ static void too_large(h2o_req_t *req, struct loop *loop, const char *part, uint6
     respond_error(req, loop, 413, code, message, OUTCOME_NOT_APPLIED);
 }
 
-/* A write of a value that the key had earlier. */
-struct rollback {
-    struct past past; /* First */
-    struct change change;
-};
-
-static void rollback_found(struct request *request, int status, const struct tiers_record *record)
-{
-    struct rollback *rollback = request->own;
-    struct replica_operation *operation;
-
-    if (status != 0) {
-        struct loop *loop = request->loop;
-        respond_error(request_take(request), loop, 404, "not_found",
-                      "the key did not exist at that revision: delete it to go back",
-                      OUTCOME_NOT_APPLIED);
-        return;
-    }
-    rollback->change.query.flags = tiers_record_meta(record)->flags;
-    operation = change_operation(&rollback->change,
-                                 &(struct command_op){.type = COMMAND_OP_PUT,
-                                                      .key = request->key,
-                                                      .key_len = request->key_len,
-                                                      .value = tiers_record_value(record),
-                                                      .value_len = record->value_len});
-    tiers_record_release(record);
-    request_submit(request, operation, write_replied);
-}
-
-static void rollback_begin(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len,
-                           const struct change *change)
-{
-    struct rollback *rollback;
-    struct request *request;
-
-    if (req->entity.len > 0) {
-        respond_error(req, loop, 400, "invalid_body",
-                      "with `from` the value comes from the history: send no body",
-                      OUTCOME_NOT_APPLIED);
-        return;
-    }
-    request = request_new(req, loop);
-    if (request == NULL) {
-        return;
-    }
-    rollback = h2o_mem_alloc_pool(&req->pool, sizeof(*rollback));
-    rollback->change = *change;
-    rollback->past = (struct past){.revision = change->query.from, .found = rollback_found};
-    request->key = key;
-    request->key_len = key_len;
-    request->fence = change->fence;
-    past_read(request, &rollback->past);
-}
-
 static void submit_change(h2o_req_t *req, struct loop *loop, struct change *change,
                           const struct command_op *op)
 {
@@ -299,7 +229,7 @@ static void submit_change(h2o_req_t *req, struct loop *loop, struct change *chan
         return;
     }
     request->fence = change->fence;
-    request_submit(request, operation, write_replied);
+    request_submit(request, operation, change_replied);
 }
 
 static void key_delete(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
@@ -333,8 +263,8 @@ static void key_put(h2o_req_t *req, struct loop *loop, const char *key, size_t k
     if (redirected(req, loop)) {
         return;
     }
-    if (change.query.from != 0) {
-        rollback_begin(req, loop, key, key_len, &change);
+    if (change.query.from != 0 || change.query.lease != 0) {
+        put_prepare(req, loop, &change, &op);
     } else {
         submit_change(req, loop, &change, &op);
     }
@@ -432,10 +362,23 @@ static struct replica_operation *puts_operation(const struct change *change,
     return operation;
 }
 
+static bool puts_are_permitted(h2o_req_t *req, struct loop *loop, const struct body_puts *puts)
+{
+    if (!identity_is_checked(loop_grants(loop), &caller_of(req)->identity)) {
+        return true;
+    }
+    for (size_t i = 0; i < puts->n; i++) {
+        const struct replica_put *put = &puts->puts[i];
+        if (!caller_may(req, loop, RIGHT_WRITE, scope_key(put->key, put->key_len))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void keys_post(h2o_req_t *req, struct loop *loop)
 {
     const struct http_server_options *options = &loop->server->options;
-    struct replica_operation *operation;
     struct uri_query query;
     struct body_puts puts;
     struct body_error error;
@@ -456,9 +399,10 @@ static void keys_post(h2o_req_t *req, struct loop *loop)
         respond_error(req, loop, error.status, error.code, error.message, OUTCOME_NOT_APPLIED);
         return;
     }
-    operation = puts_operation(&change, &puts);
+    if (puts_are_permitted(req, loop, &puts)) {
+        submit_write(req, loop, puts_operation(&change, &puts));
+    }
     body_puts_free(&puts);
-    submit_write(req, loop, operation);
 }
 
 bool key_decode(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len,

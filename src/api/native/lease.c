@@ -1,10 +1,11 @@
 /* See lease.h. Runs on the loop's thread.
  *
  * The leader measures the time of leases. So another node asks it, or redirects the client. Failure: 404
- * for a lease that is over. */
+ * for a lease that is over. lease_rights.h says who may use a lease. */
 #include "api/native/lease.h"
 
 #include "api/native/keys.h"
+#include "api/native/lease_rights.h"
 #include "http/body.h"
 #include "http/body_fault.h"
 #include "http/forward.h"
@@ -238,11 +239,16 @@ static void got(struct request *request, const struct replica_operation *operati
     answer = answer_new(lease->id, lease->ttl_ms);
     keys = json_array();
     for (size_t i = 0; i < lease->n_keys; i++) {
-        json_array_append_new(keys, key_row(&lease->keys[i]));
+        const struct tiers_key *key = &lease->keys[i];
+        if (caller_has(request->loop, request->caller, RIGHT_READ,
+                       scope_key(key->bytes, key->len))) {
+            json_array_append_new(keys, key_row(key));
+        }
     }
+    const bool more = lease->more_keys && json_array_size(keys) == lease->n_keys;
     json_object_set_new(answer, "left", seconds(lease->left_ms));
     json_object_set_new(answer, "keys", keys);
-    if (lease->more_keys) {
+    if (more) {
         json_object_set_new(answer, "more", json_true());
     }
     answer_send(request, answer);
@@ -250,19 +256,16 @@ static void got(struct request *request, const struct replica_operation *operati
 
 /* ---- Requests ---- */
 
-static void submit(h2o_req_t *req, struct loop *loop, struct replica_operation *operation,
-                   const struct lease *lease,
-                   void (*replied)(struct request *, const struct replica_operation *))
+/* NULL: the request was answered. */
+static struct request *request_of(h2o_req_t *req, struct loop *loop, const struct lease *lease)
 {
     struct request *request = request_new(req, loop);
 
-    if (request == NULL) {
-        replica_operation_free(operation);
-        return;
+    if (request != NULL) {
+        request->own = h2o_mem_alloc_pool(&req->pool, sizeof(*lease));
+        memcpy(request->own, lease, sizeof(*lease));
     }
-    request->own = h2o_mem_alloc_pool(&req->pool, sizeof(*lease));
-    memcpy(request->own, lease, sizeof(*lease));
-    request_submit(request, operation, replied);
+    return request;
 }
 
 static void lease_make(h2o_req_t *req, struct loop *loop)
@@ -277,19 +280,29 @@ static void lease_make(h2o_req_t *req, struct loop *loop)
     if (lease_id_member_read(req, loop, &body, &lease.id) &&
         lease_duration_read(req, loop, &body, "ttl", LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX,
                             &lease.ttl_ms)) {
+        struct request *request;
         if (lease.ttl_ms == 0) {
             body_answer(req, loop, "the body has no ttl: {\"ttl\":\"30s\"}");
-        } else {
-            submit(req, loop, replica_lease_set_new(lease.id, lease.ttl_ms, ""), &lease,
-                   set_replied);
+        } else if ((request = request_of(req, loop, &lease)) != NULL) {
+            request_submit(request, replica_lease_set_new(lease.id, lease.ttl_ms, ""), set_replied);
         }
     }
     body_object_free(&body);
 }
 
+static void use_allowed(struct request *request)
+{
+    const struct lease *lease = request->own;
+
+    if (method_is(request->req, "POST")) {
+        request_submit(request, replica_lease_new(REPLICA_LEASE_RENEW, lease->id), renewed);
+    } else {
+        request_submit(request, replica_lease_end_new(lease->id), ended);
+    }
+}
+
 static void on_lease(h2o_req_t *req, struct loop *loop, uint64_t id)
 {
-    struct lease lease = {.id = id};
     struct body_object body;
 
     if (method_is(req, "POST")) {
@@ -297,11 +310,15 @@ static void on_lease(h2o_req_t *req, struct loop *loop, uint64_t id)
             return; /* Who sends a ttl would rely on it */
         }
         body_object_free(&body);
-        submit(req, loop, replica_lease_new(REPLICA_LEASE_RENEW, id), &lease, renewed);
-    } else if (method_is(req, "DELETE")) {
-        submit(req, loop, replica_lease_end_new(id), &lease, ended);
+    }
+    struct request *request = request_of(req, loop, &(struct lease){.id = id});
+    if (request == NULL) {
+        return;
+    }
+    if (method_is(req, "POST") || method_is(req, "DELETE")) {
+        lease_rights_check_one(request, (struct lease_use){.lease = id}, use_allowed);
     } else {
-        submit(req, loop, replica_lease_new(REPLICA_LEASE_GET, id), &lease, got);
+        request_submit(request, replica_lease_new(REPLICA_LEASE_GET, id), got);
     }
 }
 

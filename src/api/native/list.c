@@ -7,13 +7,18 @@
  * With a delimiter, all keys that have it behind the prefix count as one: the part up to it. The list
  * reads a few of them, and goes on behind the last one there can be.
  *
- * Failures: see list_page.c. 503 if there is no room for the answer. */
+ * Each page lies within a part of the range that the caller may read. Other keys are never looked at, so
+ * that nothing in the answer depends on them. A cursor only says where to go on.
+ *
+ * Failures: see list_page.c. 403 if the caller may read no key with the prefix. 503 if there is no room for
+ * the answer. */
 #include "api/native/list.h"
 
 #include "api/native/change.h"
 #include "api/native/keys.h"
 #include "api/native/list_cursor.h"
 #include "api/native/list_page.h"
+#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "http/respond.h"
 #include "watch/ranges.h"
@@ -149,6 +154,8 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
 struct list {
     struct list_page page; /* First: request->own points to it */
     struct list_cursor cursor;
+    unsigned char to[TIERS_KEY_BYTES_MAX + 1]; /* The end of the prefix */
+    size_t to_len;
     struct text out, prefixes;
     size_t n, n_keys, n_prefixes;
     size_t bytes;
@@ -226,6 +233,16 @@ static bool row_take(struct list *list, const struct list_row *row)
     return true;
 }
 
+/* Begins the answer, unless a page has done that. */
+static void head_add(struct list *list)
+{
+    if (list->out.n == 0) {
+        char head[64];
+        snprintf(head, sizeof(head), "{\"revision\":%" PRIu64 ",\"keys\":[", list->page.revision);
+        text_add_string(&list->out, head);
+    }
+}
+
 static void list_answer(struct list *list, bool more)
 {
     struct request *request = list->page.request;
@@ -234,6 +251,7 @@ static void list_answer(struct list *list, bool more)
     bool head = request->head;
     h2o_req_t *req;
 
+    head_add(list);
     text_add_string(&list->out, "]");
     if (list->cursor.delimiter_len > 0) {
         text_add_string(&list->out, ",\"prefixes\":[");
@@ -262,14 +280,44 @@ static void list_answer(struct list *list, bool more)
     }
 }
 
+/* The first part behind the cursor that the caller may read. False: there is none. */
+static bool part_next(const struct list *list, struct permit_part *ret_part)
+{
+    return permit_part(list->page.loop, list->page.request->caller,
+                       scope_keys(list->cursor.from, list->cursor.from_len, list->to, list->to_len),
+                       ret_part);
+}
+
+/* Answers a list of which the caller may read no more. */
+static void list_end(struct list *list)
+{
+    struct list_page *page = &list->page;
+    const struct scope prefix =
+        scope_keys(list->cursor.from, list->cursor.prefix_len, list->to, list->to_len);
+    struct permit_part part;
+
+    if (!permit_part(page->loop, page->request->caller, prefix, &part) &&
+        !permit_request(page->request, RIGHT_READ, prefix)) {
+        return;
+    }
+    if (page->revision == 0) {
+        struct tiers_position applied;
+        tiers_position_applied(page->loop->server->options.tiers, &applied);
+        page->revision = applied.revision;
+    }
+    list_answer(list, false);
+}
+
 static void page_ask(struct list *list)
 {
     const struct list_cursor *cursor = &list->cursor;
     struct list_page *page = &list->page;
     size_t at_once = cursor->values ? KEYS_AT_ONCE_VALUES : KEYS_AT_ONCE;
 
-    memcpy(page->from, cursor->from, cursor->from_len);
-    page->from_len = cursor->from_len;
+    if (!part_next(list, &page->part)) {
+        list_end(list);
+        return;
+    }
     page->keys_max = cursor->delimiter_len > 0 ? at_once : cursor->limit - list->n;
     page->bytes_max = BYTES_MAX - list->bytes;
     list_page_read(page);
@@ -280,29 +328,48 @@ static bool cursor_advance(struct list *list)
 {
     const struct list_page *page = &list->page;
     struct list_cursor *cursor = &list->cursor;
+    unsigned char behind[TIERS_KEY_BYTES_MAX + 1];
+    const unsigned char *from = page->end;
+    size_t from_len = page->end_len;
 
-    if (!page->more) {
-        return false;
-    }
-    memcpy(cursor->from, page->end, page->end_len);
-    cursor->from_len = page->end_len;
-    if (list->common_len > 0) {
-        cursor->from_len = range_prefix_end(list->common, list->common_len, cursor->from);
+    if (from_len > 0 && list->common_len > 0) {
+        const size_t n = range_prefix_end(list->common, list->common_len, behind);
+        if (n == 0 || grants_compare(behind, n, from, from_len) > 0) {
+            from = behind;
+            from_len = n;
+        }
     }
     /* Without the prefix it has left the range. */
-    return cursor->from_len > 0 && cursor->from_len >= cursor->prefix_len &&
-           memcmp(cursor->from, page->from, cursor->prefix_len) == 0;
+    if (from_len == 0 || from_len < cursor->prefix_len ||
+        memcmp(from, cursor->from, cursor->prefix_len) != 0) {
+        return false;
+    }
+    memcpy(cursor->from, from, from_len);
+    cursor->from_len = from_len;
+    struct permit_part part;
+    return part_next(list, &part);
+}
+
+/* The caller's rights may have changed while the page was read. */
+static bool page_is_permitted(const struct list *list)
+{
+    const struct permit_part *read = &list->page.part;
+    struct permit_part part;
+
+    return part_next(list, &part) &&
+           h2o_memis(part.from, part.from_len, read->from, read->from_len) &&
+           h2o_memis(part.to, part.to_len, read->to, read->to_len);
 }
 
 static void page_done(struct list_page *page)
 {
     struct list *list = (struct list *)page;
 
-    if (list->out.n == 0) {
-        char head[64];
-        snprintf(head, sizeof(head), "{\"revision\":%" PRIu64 ",\"keys\":[", page->revision);
-        text_add_string(&list->out, head);
+    if (!page_is_permitted(list)) {
+        page_ask(list);
+        return;
     }
+    head_add(list);
     for (size_t i = 0; i < page->n; i++) {
         const struct list_row *row = &page->rows[i];
         if (!row_take(list, row)) {
@@ -353,7 +420,7 @@ static void list_get(h2o_req_t *req, struct loop *loop)
     list->page.values = cursor.values;
     list->page.revision = cursor.revision;
     list->page.done = page_done;
-    list->page.to_len = range_prefix_end(cursor.from, cursor.prefix_len, list->page.to);
+    list->to_len = range_prefix_end(cursor.from, cursor.prefix_len, list->to);
     request->own = list;
     request->head = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
     if (query.usual.level == URI_LEVEL_CONSISTENT) {
@@ -384,11 +451,13 @@ static void list_delete(h2o_req_t *req, struct loop *loop)
 {
     struct list_query query;
     struct change change = {.fence = SIZE_MAX};
-    unsigned char end[TIERS_KEY_BYTES_MAX];
+    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
     struct request *request;
 
-    if (!delete_query_parse(req, loop, &query) || conditions_are_refused(req, loop) ||
-        !change_read_fields(req, loop, &change)) {
+    if (!delete_query_parse(req, loop, &query) ||
+        !caller_may(req, loop, RIGHT_WRITE,
+                    permit_scope_prefix(query.prefix.bytes, query.prefix.n, end)) ||
+        conditions_are_refused(req, loop) || !change_read_fields(req, loop, &change)) {
         return;
     }
     request = request_new(req, loop);

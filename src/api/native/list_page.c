@@ -233,8 +233,8 @@ static void changes_ask(struct list_page *page, uint64_t after)
 {
     page->request->own = page;
     request_submit(page->request,
-                   replica_changes_new(page->from, page->from_len, page->end, page->end_len, after,
-                                       CHANGES_BYTES_MAX),
+                   replica_changes_new(page->part.from, page->part.from_len, page->end,
+                                       page->end_len, after, CHANGES_BYTES_MAX),
                    changes_replied);
 }
 
@@ -267,11 +267,10 @@ static void end_set(struct list_page *page, const struct tiers_range *range)
 {
     const struct tiers_row *last = range->n > 0 ? &range->rows[range->n - 1] : NULL;
 
-    page->more = range->more;
     page->applied = range->position.revision;
-    if (!page->more || last == NULL) {
-        memcpy(page->end, page->to, page->to_len);
-        page->end_len = page->to_len;
+    if (!range->more || last == NULL) {
+        memcpy(page->end, page->part.to, page->part.to_len);
+        page->end_len = page->part.to_len;
         return;
     }
     page->end_len = range_key_end(last->key, last->key_len, TIERS_KEY_BYTES_MAX, page->end);
@@ -318,10 +317,10 @@ void list_page_read(struct list_page *page)
     int status;
 
     page->range = (struct tiers_range){.space = TIERS_SPACE_USER,
-                                       .from = page->from,
-                                       .from_len = page->from_len,
-                                       .to = page->to,
-                                       .to_len = page->to_len,
+                                       .from = page->part.from,
+                                       .from_len = page->part.from_len,
+                                       .to = page->part.to,
+                                       .to_len = page->part.to_len,
                                        .keys_max = page->keys_max,
                                        .bytes_max = page->bytes_max,
                                        .values = page->values,

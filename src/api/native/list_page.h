@@ -7,6 +7,7 @@
 #define TIERKV_API_NATIVE_LIST_PAGE_H
 
 #include "api/native/past.h"
+#include "api/native/permit.h"
 #include "api/native/row.h"
 
 struct list_row {
@@ -20,18 +21,16 @@ struct list_page {
     struct loop *loop;
 
     /* Question */
-    unsigned char from[TIERS_KEY_BYTES_MAX], to[TIERS_KEY_BYTES_MAX];
-    size_t from_len, to_len;
+    struct permit_part part;
     size_t keys_max, bytes_max;
     bool values;
     uint64_t revision; /* 0: the present one, which the first page sets */
     void (*done)(struct list_page *page);
 
-    /* Answer. With `more`, the next page begins at `end` */
+    /* Answer. The next page begins at `end` */
     struct text keys, texts;
     struct list_row *rows; /* By key */
     size_t n;
-    bool more;
     unsigned char end[TIERS_KEY_BYTES_MAX]; /* The page has all keys before it */
     size_t end_len;                         /* 0: it has all keys */
 

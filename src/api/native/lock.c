@@ -6,11 +6,13 @@
  * the write from data that has come since the look.
  *
  * Failure: a lease that was made here is ended again. That also takes back the lock of a client that
- * has gone away. */
+ * has gone away. A client whose right has ended while it waited gives the lock back, and gets no token. */
 #include "api/native/lock.h"
 
 #include "api/native/keys.h"
 #include "api/native/lease.h"
+#include "api/native/lease_rights.h"
+#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "http/base64.h"
 #include "http/parameters.h"
@@ -36,14 +38,27 @@ struct taking {
 };
 
 /* Nobody waits for the end, so that nobody could be redirected: any node passes it on. */
-static void lease_end(struct loop *loop, uint64_t lease)
+static void send_off(const struct request *request, struct replica_operation *operation)
 {
-    struct replica_operation *operation = replica_lease_end_new(lease);
-
     if (operation != NULL) {
         operation->forward = true;
+        (void)caller_sign(request->loop, request->caller, operation); /* Or it goes unsigned */
     }
-    request_send_off(loop, operation);
+    request_send_off(request->loop, operation);
+}
+
+/* Deletes request->key if that lease holds it. */
+static struct replica_operation *release_new(const struct request *request, uint64_t lease)
+{
+    const struct command_op ops[] = {
+        {.type = COMMAND_OP_GUARD,
+         .options = COMMAND_GUARD(COMMAND_HOLDER, COMMAND_EQUAL),
+         .key = request->key,
+         .key_len = request->key_len,
+         .flags = lease},
+        {.type = COMMAND_OP_DELETE, .key = request->key, .key_len = request->key_len}};
+
+    return replica_command_new(COMMAND_TXN, ops, 2);
 }
 
 /* ---- Taking ---- */
@@ -53,7 +68,7 @@ static void lease_give_up(struct request *request)
     const struct taking *taking = request->own;
 
     if (taking->is_made) {
-        lease_end(request->loop, taking->lease);
+        send_off(request, replica_lease_end_new(taking->lease));
     }
 }
 
@@ -110,6 +125,22 @@ static void taken_answer(struct request *request, const struct tiers_claims *cla
     respond_json(request_take(request), request->loop, 200, text, (size_t)n);
 }
 
+/* The client may have waited for long. False: its right has ended, and the request was answered. */
+static bool is_still_permitted(struct request *request)
+{
+    const struct taking *taking = request->own;
+    struct loop *loop = request->loop;
+    const enum verdict verdict =
+        caller_check(loop, request->caller, RIGHT_LOCK, scope_key(request->key, request->key_len));
+
+    if (verdict != VERDICT_ALLOWED) {
+        send_off(request, taking->is_made ? replica_lease_end_new(taking->lease)
+                                          : release_new(request, taking->lease));
+        caller_refuse(request_take(request), loop, verdict, RIGHT_LOCK);
+    }
+    return verdict == VERDICT_ALLOWED;
+}
+
 /* The lock was taken, or was refused. */
 static void outcome_read(struct request *request, int status, const struct tiers_record *record)
 {
@@ -130,6 +161,9 @@ static void outcome_read(struct request *request, int status, const struct tiers
 static void locked(struct request *request, const struct replica_operation *operation)
 {
     request->vanished = NULL;
+    if (!is_still_permitted(request)) {
+        return;
+    }
     if (operation->status != 0) {
         lease_give_up(request);
     }
@@ -193,7 +227,9 @@ static void present_read(struct request *request, int status, const struct tiers
         request_submit(request, replica_lease_set_new(taking->lease, taking->ttl_ms, LEASE_TEXT),
                        leased);
     } else {
-        lock_submit(request);
+        lease_rights_check_one(request,
+                               (struct lease_use){taking->lease, request->key, request->key_len},
+                               lock_submit);
     }
 }
 
@@ -202,7 +238,7 @@ static void confirmed(struct request *request, const struct replica_operation *o
 {
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, true);
-    } else {
+    } else if (permit_key(request, RIGHT_LOCK)) {
         request_read(request);
     }
 }
@@ -285,7 +321,7 @@ static void lock_take(h2o_req_t *req, struct loop *loop, const char *key, size_t
 
 struct giving {
     uint64_t lease;
-    bool is_made; /* The lease was made for this lock */
+    bool ends_lease; /* It was made for this lock, and the caller may end its other keys */
 };
 
 static void lock_lost(struct request *request)
@@ -308,8 +344,8 @@ static void released(struct request *request, const struct replica_operation *op
         respond_replica_error(request, operation->status, true);
         return;
     }
-    if (giving->is_made) {
-        lease_end(request->loop, giving->lease);
+    if (giving->ends_lease) {
+        send_off(request, replica_lease_end_new(giving->lease));
     }
     n = snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 "}\n", operation->revision);
     respond_json(request_take(request), request->loop, 200, text, (size_t)n);
@@ -318,21 +354,15 @@ static void released(struct request *request, const struct replica_operation *op
 static void lease_found(struct request *request, const struct replica_operation *operation)
 {
     struct giving *giving = request->own;
-    const struct command_op ops[] = {
-        {.type = COMMAND_OP_GUARD,
-         .options = COMMAND_GUARD(COMMAND_HOLDER, COMMAND_EQUAL),
-         .key = request->key,
-         .key_len = request->key_len,
-         .flags = giving->lease},
-        {.type = COMMAND_OP_DELETE, .key = request->key, .key_len = request->key_len}};
 
     if (operation->status == REPLICA_NO_LEASE) {
         lock_lost(request);
     } else if (operation->status != 0) {
         respond_replica_error(request, operation->status, true);
     } else {
-        giving->is_made = strcmp(operation->lease->text, LEASE_TEXT) == 0;
-        request_submit(request, replica_command_new(COMMAND_TXN, ops, 2), released);
+        giving->ends_lease = strcmp(operation->lease->text, LEASE_TEXT) == 0 &&
+                             lease_rights_hold(request->loop, request->caller, operation->lease);
+        request_submit(request, release_new(request, giving->lease), released);
     }
 }
 
@@ -379,6 +409,7 @@ void lock_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t p
     if (!takes && !gives) {
         respond_not_allowed(req, loop, "POST, DELETE");
     } else if (key_decode(req, loop, path, path_len, &key, &key_len) &&
+               caller_may(req, loop, RIGHT_LOCK, scope_key(key, key_len)) &&
                lease_is_taken_here(req, loop)) {
         (takes ? lock_take : lock_give)(req, loop, key, key_len);
     }

@@ -10,6 +10,7 @@
 #include "api/native/keys.h"
 #include "api/native/txn_command.h"
 #include "api/native/txn_result.h"
+#include "api/native/txn_rights.h"
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
 #include "http/respond.h"
@@ -148,6 +149,9 @@ static void gets_known(struct run *run)
 {
     size_t bytes = 0;
 
+    if (!txn_rights_permit(run->request, &run->body)) {
+        return; /* The reads may have taken until after a change of rights */
+    }
     for (size_t i = 0; i < run->n; i++) {
         bytes += run->gets[i] != NULL ? run->gets[i]->value_len : 0;
     }
@@ -334,8 +338,9 @@ static bool goes_as_it_is(const struct txn_body *body, bool *ret_has_token)
     return as_it_is;
 }
 
-static void run_begin(struct run *run)
+static void run_begin(struct request *request)
 {
+    struct run *run = request->own;
     bool has_token;
 
     run->branch = TXN_THEN;
@@ -382,10 +387,10 @@ static void run_new(h2o_req_t *req, struct loop *loop, bool rows)
         return;
     }
     request = request_new(req, loop);
-    if (request != NULL) {
+    if (request != NULL && txn_rights_permit(request, &run->body)) {
         request->own = run;
         run->request = request;
-        run_begin(run);
+        txn_rights_check_leases(request, &run->body, run_begin);
     }
 }
 

@@ -4,10 +4,14 @@
  * with an empty list when its time is over. A stream of server-sent events goes on until the client
  * leaves.
  *
+ * The caller needs the right watch on the whole range, for as long as it watches. What there is already
+ * also needs read.
+ *
  * Failure: a poll is answered with an error. A stream says why it ends, and the client may go on
  * elsewhere after the last id. */
 #include "api/native/watch.h"
 
+#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "api/native/watch_state.h"
 #include "api/native/watch_stream.h"
@@ -192,6 +196,8 @@ static void poll_end(struct waiter *waiter, enum waiter_end end)
         respond_json(waiter_take(waiter), loop, 200, text, (size_t)n);
     } else if (end == WAITER_COMPACTED) {
         poll_refuse(waiter_take(waiter), loop, revision, oldest);
+    } else if (end == WAITER_DENIED) {
+        waiter_refuse(waiter);
     } else if (end == WAITER_AHEAD) {
         leader_ask((struct long_poll *)waiter);
     } else {
@@ -213,6 +219,7 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->keys.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
     poll->keys.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
     poll->after = after;
+    poll->waiter.subscriber.until_ms = permit_login_end_ms(req, loop);
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
         waiter_ready(&poll->waiter);
@@ -230,6 +237,10 @@ static void state_read(void *owner, int status, struct watch_page *page)
 {
     const struct poll_state *poll = owner;
 
+    if (!caller_may(poll->req, poll->loop, RIGHT_READ,
+                    subscriber_scope(watch_state_keys(poll->state)))) {
+        return;
+    }
     if (status != 0) {
         value_answer_error(poll->req, poll->loop, status);
     } else if (watch_state_has_more(poll->state)) {
@@ -272,6 +283,10 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
                                     : range_prefix_end(text->bytes, text->n, end);
     after = given & GIVEN_AFTER ? query.after : UINT64_MAX;
     query.initial = query.initial && !(given & GIVEN_AFTER);
+    if (!caller_may(req, loop, RIGHT_WATCH, subscriber_scope(&keys)) ||
+        (query.initial && !caller_may(req, loop, RIGHT_READ, subscriber_scope(&keys)))) {
+        return;
+    }
     if (!stream_is_wanted(req)) {
         if (query.initial) {
             poll_state(req, loop, &keys);

@@ -6,6 +6,7 @@
  * Failure: the stream says why it ends, and the client may go on elsewhere after the last id. */
 #include "api/native/watch_stream.h"
 
+#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "api/native/watch_state.h"
 #include "api/native/watch_text.h"
@@ -175,6 +176,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
 {
     struct waiter *waiter = &stream->waiter;
 
+    waiter->subscriber.until_ms = permit_login_end_ms(waiter->req, waiter->loop);
     if (!waiter_begin(waiter, &stream_type, keys, after, stream->wait_ms)) {
         return false;
     }
@@ -184,12 +186,39 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     return true;
 }
 
+/* A page of the state needs the right read, beside the watch's. False: the request has ended. */
+static bool state_is_permitted(struct stream *stream)
+{
+    struct waiter *waiter = &stream->waiter;
+    struct loop *loop = waiter->loop;
+    const enum verdict verdict = caller_check(loop, caller_of(waiter->req), RIGHT_READ,
+                                              subscriber_scope(watch_state_keys(stream->state)));
+
+    if (!waiter->watches) {
+        if (verdict != VERDICT_ALLOWED) {
+            caller_refuse(waiter_take(waiter), loop, verdict, RIGHT_READ);
+        }
+        return verdict == VERDICT_ALLOWED;
+    }
+    const int refusal = verdict == VERDICT_ALLOWED   ? subscriber_check(&waiter->subscriber)
+                        : verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
+                                                     : SUBSCRIBER_DENIED;
+    if (refusal != 0) {
+        waiter->status = refusal;
+        stream_end(waiter, WAITER_DENIED);
+    }
+    return refusal == 0;
+}
+
 static void state_read(void *owner, int status, struct watch_page *page)
 {
     struct stream *stream = owner;
     struct waiter *waiter = &stream->waiter;
     struct loop *loop = waiter->loop;
 
+    if (!state_is_permitted(stream)) {
+        return;
+    }
     if (status != 0 && !waiter->watches) {
         value_answer_error(waiter_take(waiter), loop, status);
         return;

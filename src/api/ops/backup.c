@@ -5,6 +5,8 @@
  * on where it was. */
 #include "api/ops/backup.h"
 
+#include "http/caller.h"
+#include "http/forward.h"
 #include "http/parameters.h"
 #include "http/respond.h"
 #include "storage/backups.h"
@@ -171,6 +173,44 @@ static void download_begin(h2o_req_t *req, struct loop *loop, struct backup_stre
     h2o_socket_read_start(download->news, on_news);
 }
 
+/* This node has applied all that the leader had, so its snapshot is as good as the leader's. */
+static void caught_up(struct request *request, const struct replica_operation *operation)
+{
+    struct loop *loop = request->loop;
+    const struct http_server_options *options = &loop->server->options;
+
+    if (operation->status != 0) {
+        respond_replica_error(request, operation->status, false);
+        return;
+    }
+    h2o_req_t *req = request_take(request);
+    if (!caller_may(req, loop, RIGHT_ADMIN, (struct scope){.shape = SCOPE_CLUSTER})) {
+        return;
+    }
+    struct replica_status status;
+    struct backup_stream *stream;
+    replica_status(options->replica, &status);
+    const int error = backup_stream_open(options->backups, status.cluster_id, 0, 0, &stream);
+    if (error != 0) {
+        respond_refusal(req, loop, error);
+    } else {
+        download_begin(req, loop, stream);
+    }
+}
+
+/* A follower makes a new backup itself if the client would lose its credentials at a redirect. */
+static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
+{
+    struct request *request;
+
+    if (query->id != 0 || h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) == -1 ||
+        !forward_wanted(req, loop)) {
+        respond_redirect(req, loop);
+    } else if ((request = request_new(req, loop)) != NULL) {
+        request_submit_consistent(request, caught_up);
+    }
+}
+
 void backup_endpoint(h2o_req_t *req, struct loop *loop)
 {
     const struct http_server_options *options = &loop->server->options;
@@ -195,7 +235,7 @@ void backup_endpoint(h2o_req_t *req, struct loop *loop)
     /* An interrupted backup goes on where it was begun, whoever leads by then. */
     if (error == BACKUPS_GONE && query.level != URI_LEVEL_STALE &&
         !replica_is_leader(options->replica)) {
-        respond_redirect(req, loop);
+        leader_ask(req, loop, &query);
     } else if (error != 0) {
         respond_refusal(req, loop, error);
     } else {
