@@ -32,10 +32,21 @@ static json_t *role_new(unsigned on_cluster)
     return json_pack("{s:o,s:[]}", "allow", allow_new(on_cluster), "grants");
 }
 
+/* A role has one grant for a range, so a second one joins the first. */
 static void grant_add(json_t *role, unsigned rights, const char *member, const char *name)
 {
+    json_t *grants = json_object_get(role, "grants");
+    for (size_t i = 0; i < json_array_size(grants); i++) {
+        const char *other = json_string_value(json_object_get(json_array_get(grants, i), member));
+        if (other != NULL && strcmp(other, name) == 0) {
+            json_t *allow = allow_new(rights);
+            json_array_extend(json_object_get(json_array_get(grants, i), "allow"), allow);
+            json_decref(allow);
+            return;
+        }
+    }
     if (rights != 0) {
-        json_array_append_new(json_object_get(role, "grants"),
+        json_array_append_new(grants,
                               json_pack("{s:s,s:o}", member, name, "allow", allow_new(rights)));
     }
 }

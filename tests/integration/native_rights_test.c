@@ -1,0 +1,297 @@
+/* Each native route needs its right, on both ports that serve it. */
+#include "api/rights.h"
+#include "lib/cluster.h"
+#include "lib/port.h"
+#include "lib/rights.h"
+#include "lib/test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static struct cluster *cluster;
+static struct rights rights;
+static char consul_address[32];
+
+/* ---- What probes need ---- */
+
+static void key_set(struct rights *root, struct rights_probe *probe)
+{
+    rights_do(root, "PUT", "/key/a/k", "secret");
+}
+
+/* Appends a revision at which the key exists. */
+static void revision_append(struct rights *root, struct rights_probe *probe)
+{
+    static char path[128];
+    struct http_answer answer;
+    rights_http(
+        root->root,
+        (struct http_request){
+            .address = root->address, .method = "PUT", .path = "/key/a/k", .body = "secret"},
+        &answer);
+    assert_int_equal(answer.status, 200);
+    snprintf(path, sizeof(path), "%s%lu", probe->path,
+             strtoul(strchr(answer.body, ':') + 1, NULL, 10));
+    http_free(&answer);
+    probe->path = path;
+}
+
+/* The lease 7 has the key a/leased. */
+static void lease_set(struct rights *root, struct rights_probe *probe)
+{
+    (void)rights_status(root->root, (struct http_request){.address = root->address,
+                                                          .method = "POST",
+                                                          .path = "/lease",
+                                                          .body = "{\"ttl\":100,\"lease\":7}"});
+    rights_do(root, "POST", "/lease/7", NULL);
+    rights_do(root, "PUT", "/key/a/leased?lease=7", "1");
+}
+
+static void lease_end(struct rights *root)
+{
+    (void)rights_status(
+        root->root,
+        (struct http_request){.address = root->address, .method = "DELETE", .path = "/lease/7"});
+}
+
+static void lock_set(struct rights *root, struct rights_probe *probe)
+{
+    lease_set(root, probe);
+    rights_do(root, "POST", "/lock/a/lock", "{'lease':7}");
+}
+
+/* Lets the lock be taken again. */
+static void lock_free(struct rights *root)
+{
+    rights_do(root, "DELETE", "/key/a/lock", NULL);
+}
+
+/* The node joins again as what it is. */
+static void join_set(struct rights *root, struct rights_probe *probe)
+{
+    static char body[256];
+    snprintf(body, sizeof(body), "{'id':'n0','httpAddr':'%s','raftAddr':'%s'}", root->address,
+             cluster_raft_address(cluster, 0));
+    probe->body = body;
+}
+
+/* ---- The probes ---- */
+
+#define KEY(rights_, name)                                                                         \
+    {                                                                                              \
+        .rights = (rights_), .key = (name)                                                         \
+    }
+#define PREFIX(rights_, name)                                                                      \
+    {                                                                                              \
+        .rights = (rights_), .prefix = (name)                                                      \
+    }
+#define READ                KEY(RIGHT_READ, "a/k")
+#define WRITE               KEY(RIGHT_WRITE, "a/k")
+#define LEASED              KEY(RIGHT_WRITE | RIGHT_LOCK, "a/leased")
+#define SHOWS               .shows = "secret", .prepare = key_set
+#define LEASE               .prepare = lease_set, .undo = lease_end
+#define STREAM              .field = "Accept: text/event-stream"
+#define ADMIN               .needs = {{.rights = RIGHT_ADMIN}}
+#define MONITOR             .needs = {{.rights = RIGHT_MONITOR}}
+#define ASK(method_, path_) .method = (method_), .path = (path_)
+#define TXN(body_)          ASK("POST", "/txn"), .body = (body_)
+
+/* One for each row at least. */
+static const struct rights_probe routes[] = {
+    {.path = "/key/a/k", .needs = {READ}, SHOWS},
+    {ASK("PUT", "/key/a/k"), .body = "1", .needs = {WRITE}},
+    {.path = "/key?prefix=a/", .needs = {PREFIX(RIGHT_READ, "a/")}, .filters = true, SHOWS},
+    {ASK("DELETE", "/key?prefix=a/"), .needs = {PREFIX(RIGHT_WRITE, "a/")}, .prepare = key_set},
+    {TXN("{'then':[{'get':'a/k'}]}"), .needs = {READ}, SHOWS},
+    {.path = "/watch?key=a/k&after=0", .needs = {KEY(RIGHT_WATCH, "a/k")}, SHOWS},
+    {.path = "/history/a/k", .needs = {READ}, SHOWS},
+    {ASK("POST", "/lock/a/lock"), .body = "{'ttl':3600}", .needs = {KEY(RIGHT_LOCK, "a/lock")},
+     .undo = lock_free},
+    {ASK("POST", "/lease"), .body = "{'ttl':3600}",
+     .needs = {{.rights = RIGHT_WRITE | RIGHT_LOCK}}},
+    {ASK("DELETE", "/lease/7"), .needs = {LEASED}, LEASE},
+    {.path = "/livez"},
+    {.path = "/readyz"},
+    {.path = "/leader"},
+    {.path = "/status", MONITOR},
+    {.path = "/metrics", MONITOR},
+    {.path = "/members", MONITOR},
+    {.path = "/tiers", MONITOR},
+    {.path = "/tiers/curve", MONITOR},
+    {.path = "/tiers/cost?quantile=7", MONITOR, .status = 400},
+    {ASK("POST", "/join"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},
+    {ASK("POST", "/observers"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},
+    {ASK("POST", "/members/nobody/promote"), ADMIN, .status = 404},
+    {ASK("POST", "/transfer"), .body = "{'id':'n0'}", ADMIN},
+    {.path = "/backup", ADMIN},
+    {ASK("POST", "/login"), .body = "[]", .status = 400},
+    {.path = "/whoami", .needs = {{.rights = RIGHT_SELF}}, .shows = "\"probe\""},
+    /* It passes the gate, but has come without a password. */
+    {ASK("PUT", "/whoami/password"), .body = "{'password':'new password'}",
+     .needs = {{.rights = RIGHT_SELF}}, .status = 403},
+    {ASK("PUT", "/auth"), .body = "{'enabled':true}", ADMIN},
+    {.path = "/users", ADMIN, .shows = "\"root\""},
+    {ASK("POST", "/users/root/tokens"), ADMIN},
+    {.path = "/roles", ADMIN, .shows = "\"probe\""},
+    {ASK("PUT", "/roles/more"), .body = "{'allow':['admin']}", ADMIN},
+};
+
+/* The other forms of the routes. */
+static const struct rights_probe forms[] = {
+    {ASK("HEAD", "/key/a/k"), .needs = {READ}, .prepare = key_set},
+    {.path = "/key/a%2Fk?level=consistent", .needs = {READ}, SHOWS},
+    {.path = "/key/a/k?revision=", .needs = {READ}, .shows = "secret", .prepare = revision_append},
+    {.path = "/key/a/k?after=0&wait=1s", .needs = {READ, KEY(RIGHT_WATCH, "a/k")}, SHOWS},
+    {ASK("DELETE", "/key/a/k"), .needs = {WRITE}, .prepare = key_set},
+    {ASK("PUT", "/key/a/k?from="), .needs = {WRITE, READ}, .prepare = revision_append},
+    {ASK("PUT", "/key/a/k?dry_run"), .needs = {WRITE}},
+    {ASK("PUT", "/key/a/k"), .field = "If-Match: \"1\"", .needs = {WRITE}, .status = 412},
+    {ASK("PUT", "/key/a/k?locked=a/lock&token=1"),
+     .needs = {WRITE, KEY(RIGHT_READ | RIGHT_LOCK, "a/lock")}, .status = 412},
+    {ASK("PUT", "/key/a/k?lease=7"), .needs = {WRITE, LEASED}, LEASE},
+    {ASK("POST", "/key"), .body = "{'a/k':1,'b':2}", .needs = {WRITE, KEY(RIGHT_WRITE, "b")}},
+    {ASK("POST", "/key?rows"), .body = "{'keys':[{'key':'a/k','value':'1'}]}", .needs = {WRITE}},
+    {ASK("DELETE", "/key?prefix=&all=true"), .needs = {PREFIX(RIGHT_WRITE, "")},
+     .prepare = key_set},
+    {TXN("{'if':[{'key':'a/k','value':'x'}],'then':[{'put':'b','value':'1'}],"
+         "'else':[{'delete':'c'},{'get':'d'}]}"),
+     .needs = {READ, KEY(RIGHT_WRITE, "b"), KEY(RIGHT_WRITE, "c"), KEY(RIGHT_READ, "d")}},
+    {TXN("{'if':[{'key':'a/k','exists':true},{'key':'a/lock','token':1}]}"),
+     .needs = {READ, KEY(RIGHT_READ | RIGHT_LOCK, "a/lock")}},
+    {TXN("{'then':[{'delete':'a/','prefix':true}]}"), .needs = {PREFIX(RIGHT_WRITE, "a/")},
+     .prepare = key_set},
+    {TXN("{'then':[{'put':'a/k','value':'1','lease':'7'}]}"), .needs = {WRITE, LEASED}, LEASE},
+    {.path = "/watch?prefix=a/&after=0", .needs = {PREFIX(RIGHT_WATCH, "a/")}, SHOWS},
+    {.path = "/watch?prefix=a/&wait=1ms", STREAM, .needs = {PREFIX(RIGHT_WATCH, "a/")}},
+    {.path = "/watch?prefix=a/&initial=true",
+     .needs = {PREFIX(RIGHT_WATCH, "a/"), PREFIX(RIGHT_READ, "a/")},
+     SHOWS},
+    {.path = "/watch?key=a/k&initial=true&wait=1ms",
+     STREAM,
+     .needs = {KEY(RIGHT_WATCH, "a/k"), READ},
+     SHOWS},
+    {ASK("POST", "/lock/a/lock"), .body = "{'lease':7}",
+     .needs = {KEY(RIGHT_LOCK, "a/lock"), LEASED}, LEASE},
+    {ASK("DELETE", "/lock/a/lock?lease=7"), .needs = {KEY(RIGHT_LOCK, "a/lock")},
+     .prepare = lock_set, .undo = lease_end},
+    {ASK("POST", "/lease/7"), .needs = {LEASED}, LEASE},
+    {.path = "/lease/7",
+     .needs = {{.rights = RIGHT_WRITE | RIGHT_LOCK}, KEY(RIGHT_READ, "a/leased")},
+     .filters = true,
+     .shows = "a/leased",
+     LEASE},
+    {ASK("DELETE", "/members/n0"), ADMIN, .status = 409},
+    {ASK("DELETE", "/users/nobody"), ADMIN, .status = 404},
+    {.path = "/auth", ADMIN},
+};
+
+#define ROUTES_N (sizeof(routes) / sizeof(routes[0]))
+#define FORMS_N  (sizeof(forms) / sizeof(forms[0]))
+
+static void prove(const char *address, const struct rights_probe *probes, size_t n)
+{
+    const struct rights_api api = {.table = &native_rights,
+                                   .address = address,
+                                   .allowed = 200,
+                                   .missing = 401,
+                                   .wrong = 401,
+                                   .denied = 403};
+    rights_prove(&rights, &api, probes, n);
+}
+
+static void each_route_needs_its_right(void **state)
+{
+    struct rights_probe all[ROUTES_N + FORMS_N];
+    memcpy(all, routes, sizeof(routes));
+    memcpy(all + ROUTES_N, forms, sizeof(forms));
+    prove(rights.address, all, ROUTES_N + FORMS_N);
+}
+
+static void the_port_for_consul_is_no_way_around(void **state)
+{
+    prove(consul_address, routes, ROUTES_N);
+}
+
+/* ---- Hidden keys ---- */
+
+/* Status, body and the names and values of all fields but the date. The caller frees it. */
+static char *answer_of(const char *token, const struct rights_probe *probe)
+{
+    char *body = rights_quoted(probe->body), *text;
+    struct http_answer answer;
+    rights_http(token,
+                (struct http_request){.address = rights.address,
+                                      .method = probe->method,
+                                      .path = probe->path,
+                                      .body = body,
+                                      .headers = {probe->field}},
+                &answer);
+    assert_int_equal(answer.status, 403);
+    char *date = strcasestr(answer.headers, "\ndate:");
+    if (date != NULL) {
+        memset(date + 1, '-', strcspn(date + 1, "\n"));
+    }
+    assert_true(asprintf(&text, "%s%s", answer.headers, answer.body) > 0);
+    http_free(&answer);
+    free(body);
+    return text;
+}
+
+static void answers_for_a_hidden_key_are_the_same_whether_it_exists_or_not(void **state)
+{
+    static const struct rights_probe asks[] = {
+        {.path = "/key/hidden/k"},
+        {ASK("HEAD", "/key/hidden/k")},
+        {.path = "/key/hidden/k", .field = "If-None-Match: *"},
+        {.path = "/key/hidden/k?revision=1"},
+        {.path = "/key/hidden/k?after=0&wait=1s"},
+        {.path = "/key?prefix=hidden/"},
+        {.path = "/history/hidden/k"},
+        {.path = "/watch?key=hidden/k&initial=true"},
+        {ASK("PUT", "/key/hidden/k?dry_run"), .field = "If-None-Match: *"},
+        {ASK("DELETE", "/key/hidden/k"), .field = "If-Match: *"},
+        {ASK("PUT", "/key/own/k?locked=hidden/k&token=1")},
+        {ASK("POST", "/lock/hidden/k")},
+        {TXN("{'if':[{'key':'hidden/k','exists':true}],'then':[{'put':'own/k','value':'1'}]}")},
+    };
+    const char *token = rights_user(
+        &rights, "ann", "{'grants':[{'prefix':'own/','allow':['read','write','watch','lock']}]}");
+    char *absent[sizeof(asks) / sizeof(asks[0])];
+    for (size_t i = 0; i < sizeof(asks) / sizeof(asks[0]); i++) {
+        absent[i] = answer_of(token, &asks[i]);
+    }
+    rights_do(&rights, "PUT", "/key/hidden/k", "secret");
+    for (size_t i = 0; i < sizeof(asks) / sizeof(asks[0]); i++) {
+        char *present = answer_of(token, &asks[i]);
+        assert_string_equal(present, absent[i]);
+        free(present);
+        free(absent[i]);
+    }
+}
+
+static int start(void **state)
+{
+    char flag[64];
+    snprintf(consul_address, sizeof(consul_address), "127.0.0.1:%u", port_free());
+    snprintf(flag, sizeof(flag), "--consul-listen=%s", consul_address);
+    cluster = cluster_start(1, (const char *[]){flag, NULL});
+    rights_open(&rights, cluster_address(cluster, 0));
+    return 0;
+}
+
+static void the_node_stops_cleanly(void **state)
+{
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_route_needs_its_right),
+        cmocka_unit_test(the_port_for_consul_is_no_way_around),
+        cmocka_unit_test(answers_for_a_hidden_key_are_the_same_whether_it_exists_or_not),
+        cmocka_unit_test(the_node_stops_cleanly),
+    };
+    return cmocka_run_group_tests(tests, start, cluster_teardown);
+}

@@ -1,0 +1,288 @@
+/* Requests that wait on a follower while their right or identity ends; and what a follower does for clients
+ * that would lose their credentials at a redirect. */
+#include "lib/cluster.h"
+#include "lib/rights.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+#include "lib/wire.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ROLE(allow)                                                                                \
+    "{'grants':[{'prefix':'a/','allow':[" allow                                                    \
+    "]},{'prefix':'b/','allow':['read','watch','lock']}]}"
+#define STREAM "Accept: text/event-stream\r\n"
+
+static struct cluster *cluster;
+static struct rights rights;
+static size_t follower;
+
+/* ---- Requests that wait ---- */
+
+struct pending {
+    int fd;
+    size_t n;
+    char text[16384]; /* What has come so far */
+};
+
+static void pending_begin(struct pending *pending, const char *token, const char *request,
+                          const char *field, const char *body)
+{
+    *pending = (struct pending){.fd = wire_connect(cluster_address(cluster, follower))};
+    char text[1024];
+    const int n = snprintf(text, sizeof(text),
+                           "%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\nAuthorization: Bearer "
+                           "%s\r\n%sContent-Length: %zu\r\n\r\n%s",
+                           request, token, field, strlen(body), body);
+    assert_true(wire_write(pending->fd, text, (size_t)n));
+}
+
+/* Reads until that text has come; NULL: until the end. */
+static void pending_read(struct pending *pending, const char *text)
+{
+    while (text == NULL || strstr(pending->text, text) == NULL) {
+        assert_int_equal(poll(&(struct pollfd){pending->fd, POLLIN, 0}, 1, HTTP_TIMEOUT_MS), 1);
+        const ssize_t n =
+            read(pending->fd, pending->text + pending->n, sizeof(pending->text) - 1 - pending->n);
+        if (n <= 0) {
+            assert_null(text);
+            return;
+        }
+        pending->n += (size_t)n;
+    }
+}
+
+/* The answer has that text, and no secret. */
+static void pending_end(struct pending *pending, const char *text)
+{
+    pending_read(pending, NULL);
+    close(pending->fd);
+    if (strstr(pending->text, text) == NULL || strstr(pending->text, "secret") != NULL) {
+        fail_msg("expected %s: %s", text, pending->text);
+    }
+}
+
+/* Whether the administrator gets an answer with that text from the follower. */
+static bool follower_says(const char *path, const char *text)
+{
+    struct http_answer answer;
+    rights_http(rights.root,
+                (struct http_request){.address = cluster_address(cluster, follower), .path = path},
+                &answer);
+    const bool says = strstr(answer.body, text) != NULL;
+    http_free(&answer);
+    return says;
+}
+
+static void waiting_expect(int n)
+{
+    char text[64];
+    snprintf(text, sizeof(text), "\ntierkv_watch_waiting %d\n", n);
+    WAIT_UNTIL(follower_says("/metrics", text));
+}
+
+/* ---- Watches ---- */
+
+struct watches {
+    struct pending poll, stream, key;
+};
+
+static void watches_begin(struct watches *watches, const char *token)
+{
+    rights_do(&rights, "DELETE", "/key/a/k", NULL);
+    pending_begin(&watches->poll, token, "GET /watch?key=a/k&wait=10m", "", "");
+    pending_begin(&watches->stream, token, "GET /watch?prefix=a/", STREAM, "");
+    pending_begin(&watches->key, token, "GET /key/a/k?after=0&wait=10m", "", "");
+    waiting_expect(3);
+}
+
+static void watches_end(struct watches *watches, const char *status, const char *code)
+{
+    char event[96];
+    snprintf(event, sizeof(event), "event: error\ndata: {\"error\":{\"code\":\"%s\"", code);
+    pending_end(&watches->poll, status);
+    pending_end(&watches->stream, event);
+    pending_end(&watches->key, status);
+}
+
+static void watches_get_no_event_after_their_right_has_ended(void **state)
+{
+    const char *token = rights_user(&rights, "ann", ROLE("'read','watch'"));
+    struct watches watches;
+    watches_begin(&watches, token);
+    rights_user(&rights, "ann", ROLE("'read','watch','write'"));
+    rights_do(&rights, "PUT", "/key/a/other", "still allowed");
+    pending_read(&watches.stream, "still allowed");
+
+    rights_user(&rights, "ann", ROLE("'read'"));
+    rights_do(&rights, "PUT", "/key/a/k", "secret");
+    watches_end(&watches, "HTTP/1.1 403", "forbidden");
+}
+
+static void quiet_watches_end_with_their_user(void **state)
+{
+    struct watches watches;
+    watches_begin(&watches, rights_user(&rights, "bob", ROLE("'read','watch'")));
+    rights_do(&rights, "DELETE", "/users/bob", NULL);
+    watches_end(&watches, "HTTP/1.1 401", "unauthenticated");
+}
+
+static void waiting_for_a_key_ends_with_the_right_read(void **state)
+{
+    for (int changes = 0; changes < 2; changes++) {
+        const char *token = rights_user(&rights, "ann", ROLE("'read','watch'"));
+        struct pending key;
+        pending_begin(&key, token, "GET /key/a/new?after=0&wait=10m&level=stale", "", "");
+        waiting_expect(1);
+        rights_user(&rights, "ann", ROLE("'watch'"));
+        if (changes) {
+            rights_do(&rights, "PUT", "/key/a/new", "secret");
+        }
+        pending_end(&key, "HTTP/1.1 403");
+    }
+}
+
+/* On a slow machine the login may end before the watch begins. The codes are the same. */
+static void watches_end_with_their_login(void **state)
+{
+    rights_user(&rights, "ann", ROLE("'read','watch'"));
+    rights_do(&rights, "PUT", "/users/ann", "{'password':'a long password'}");
+    struct http_answer answer;
+    http_run(&(struct http_request){.address = rights.address,
+                                    .method = "POST",
+                                    .path = "/login",
+                                    .body = "{\"user\":\"ann\",\"password\":\"a long password\"}"},
+             &answer);
+    json_t *json = json_loads(answer.body, 0, NULL);
+    const char *login = json_string_value(json_object_get(json, "token"));
+    assert_non_null(login);
+    struct watches watches;
+    pending_begin(&watches.poll, login, "GET /watch?key=a/quiet&wait=10m", "", "");
+    pending_begin(&watches.stream, login, "GET /watch?key=a/quiet", STREAM, "");
+    pending_begin(&watches.key, login, "GET /key/a/quiet?after=0&wait=10m", "", "");
+    json_decref(json);
+    http_free(&answer);
+    pending_end(&watches.poll, "unauthenticated");
+    pending_end(&watches.stream, "unauthenticated");
+    pending_end(&watches.key, "unauthenticated");
+}
+
+/* ---- Locks ---- */
+
+static long follower_status(const char *token, const char *method, const char *path,
+                            const char *body)
+{
+    return rights_status(token, (struct http_request){.address = cluster_address(cluster, follower),
+                                                      .method = method,
+                                                      .path = path,
+                                                      .body = body});
+}
+
+static void a_waiter_whose_right_ends_gives_the_lock_back(void **state)
+{
+    static const char *const bodies[] = {"{\"wait\":\"10m\",\"ttl\":3600}",
+                                         "{\"wait\":\"10m\",\"lease\":5}"};
+    rights_do(&rights, "POST", "/lease", "{'ttl':3600,'lease':5}");
+    for (size_t i = 0; i < 2; i++) {
+        const char *token = rights_user(&rights, "ann", ROLE("'lock'"));
+        rights_do(&rights, "POST", "/lock/a/lock", "{'ttl':3600,'value':'secret'}");
+        struct pending waiter;
+        pending_begin(&waiter, token, "POST /lock/a/lock", "", bodies[i]);
+        /* This one comes later, and takes the same steps. */
+        assert_int_equal(follower_status(token, "POST", "/lock/a/lock", "{\"wait\":\"200ms\"}"),
+                         409);
+
+        rights_user(&rights, "ann", ROLE("'read'"));
+        rights_do(&rights, "DELETE", "/key/a/lock", NULL);
+        pending_end(&waiter, "HTTP/1.1 403");
+        WAIT_UNTIL(follower_status(rights.root, "GET", "/key/a/lock", NULL) == 404);
+    }
+    assert_int_equal(follower_status(rights.root, "GET", "/lease/5", NULL), 200);
+}
+
+/* ---- Forwarding ---- */
+
+static void a_follower_redirects_no_request_about_keys_that_has_credentials(void **state)
+{
+    static const char *const requests[][3] = {
+        {"POST", "/lease", "{\"ttl\":3600,\"lease\":6}"},
+        {"PUT", "/key/a/f?lease=6", "1"},
+        {"POST", "/key", "{\"a/g\":1}"},
+        {"GET", "/key/a/f"},
+        {"GET", "/key/a/f?after=0&wait=1s"},
+        {"GET", "/key?prefix=a/"},
+        {"GET", "/history/a/f"},
+        {"GET", "/watch?key=a/f&after=0"},
+        {"POST", "/txn",
+         "{\"then\":[{\"get\":\"a/f\"},{\"put\":\"a/g\",\"value\":\"\",\"lease\":\"6\"}]}"},
+        {"POST", "/lock/a/l", "{\"lease\":6}"},
+        {"DELETE", "/lock/a/l?lease=6"},
+        {"POST", "/lease/6"},
+        {"GET", "/lease/6"},
+        {"DELETE", "/lease/6"},
+        {"DELETE", "/key?prefix=a/"},
+    };
+    const char *token = rights_user(&rights, "ann", ROLE("'read','write','watch','lock'"));
+    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
+        const long status = follower_status(token, requests[i][0], requests[i][1], requests[i][2]);
+        if (status != 200) {
+            fail_msg("%s %s: %ld", requests[i][0], requests[i][1], status);
+        }
+    }
+}
+
+static void a_follower_makes_a_backup_with_all_acknowledged_writes(void **state)
+{
+    struct http_answer put, backup;
+    rights_http(
+        rights.root,
+        (struct http_request){.address = rights.address, .method = "PUT", .path = "/key/last"},
+        &put);
+    struct http_request request = {.address = cluster_address(cluster, follower),
+                                   .path = "/backup"};
+    rights_http(rights.root, request, &backup);
+    assert_int_equal(backup.status, 200);
+    char name[64];
+    snprintf(name, sizeof(name), "revision-%lu.", strtoul(strchr(put.body, ':') + 1, NULL, 10));
+    assert_non_null(strstr(backup.headers, name));
+    http_free(&put);
+    http_free(&backup);
+
+    request.headers[0] = "tierkv-forward: false";
+    assert_int_equal(rights_status(rights.root, request), 307);
+}
+
+/* The long timeout keeps the leader on a busy machine. */
+static int start(void **state)
+{
+    cluster = cluster_start(2, (const char *[]){"--login-ttl=1s", "--election-timeout=10s", NULL});
+    const size_t leader = cluster_wait_leader(cluster);
+    follower = 1 - leader;
+    rights_open(&rights, cluster_address(cluster, leader));
+    return 0;
+}
+
+static void the_nodes_stop_cleanly(void **state)
+{
+    cluster_node_stop(cluster, follower);
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(watches_get_no_event_after_their_right_has_ended),
+        cmocka_unit_test(quiet_watches_end_with_their_user),
+        cmocka_unit_test(waiting_for_a_key_ends_with_the_right_read),
+        cmocka_unit_test(watches_end_with_their_login),
+        cmocka_unit_test(a_waiter_whose_right_ends_gives_the_lock_back),
+        cmocka_unit_test(a_follower_redirects_no_request_about_keys_that_has_credentials),
+        cmocka_unit_test(a_follower_makes_a_backup_with_all_acknowledged_writes),
+        cmocka_unit_test(the_nodes_stop_cleanly),
+    };
+    return cmocka_run_group_tests(tests, start, cluster_teardown);
+}
