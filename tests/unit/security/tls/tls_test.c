@@ -1,0 +1,463 @@
+/* Certificates from files, and handshakes in memory with the contexts made of them. */
+#include "security/tls/tls.h"
+
+#include "base/metrics.h"
+#include "lib/certificates.h"
+#include "lib/temp_folder.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
+#include "security/tls/expiry.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define MAKE(...) certificates_make(temp_folder, (struct certificate_options){__VA_ARGS__})
+#define DAY_S     86400L
+
+static const int versions[] = {TLS1_2_VERSION, TLS1_3_VERSION};
+static struct tls *tls;
+static char problem[1200];
+
+static const char *path_of(const char *file)
+{
+    static char paths[8][CERTIFICATES_PATH_BYTES];
+    static size_t next;
+    char *path = paths[next++ % 8];
+    snprintf(path, sizeof(paths[0]), "%s/%s", temp_folder, file);
+    return path;
+}
+
+static int set_up(void **state)
+{
+    temp_folder_set_up(state);
+    certificates_authority(temp_folder, "ca");
+    certificates_authority(temp_folder, "other");
+    certificates_node(temp_folder, "n1");
+    certificates_client(temp_folder, "ann");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    tls_close(tls);
+    tls = NULL;
+    return temp_folder_tear_down(state);
+}
+
+static int open_with(const char *certificate, const char *key, const char *of_clients,
+                     const char *of_peers)
+{
+    const struct tls_side_options sides[] = {
+        {TLS_REQUIRED, path_of(certificate), path_of(key), *of_clients ? path_of(of_clients) : ""},
+        {TLS_REQUIRED, path_of(certificate), path_of(key), path_of(of_peers)}};
+    tls_close(tls);
+    tls = NULL;
+    return tls_open(sides, &tls, problem, sizeof(problem));
+}
+
+static void assert_opens(const char *certificate, const char *key, const char *of_clients,
+                         const char *of_peers)
+{
+    if (open_with(certificate, key, of_clients, of_peers) != 0) {
+        fail_msg("%s", problem);
+    }
+}
+
+static void assert_refused(const char *certificate, const char *key, const char *message)
+{
+    assert_int_equal(open_with(certificate, key, "ca.pem", "ca.pem"), -1);
+    if (strstr(problem, message) == NULL) {
+        fail_msg("\"%s\" lacks \"%s\"", problem, message);
+    }
+    assert_int_equal(ERR_peek_error(), 0);
+}
+
+/* `second` may be NULL. */
+static void files_join(const char *target, const char *first, const char *second)
+{
+    char *head = whole_file_read(path_of(first), NULL), *whole;
+    char *tail = second != NULL ? whole_file_read(path_of(second), NULL) : strdup("");
+    assert_true(asprintf(&whole, "%s%s", head, tail) >= 0);
+    whole_file_write_text(path_of(target), whole);
+    free(head), free(tail), free(whole);
+}
+
+static double metric(const char *name)
+{
+    struct metrics_text text = {0};
+    metrics_render(&text);
+    tls_metrics_render(tls, &text);
+    const char *at = memmem(text.base, text.length, name, strlen(name));
+    assert_non_null(at);
+    const double value = strtod(at + strlen(name), NULL);
+    free(text.base);
+    return value;
+}
+
+#define RELOADS(result) metric("tierkv_tls_reloads_total{result=\"" result "\"}")
+#define AWAIT_RELOAD(result, change)                                                               \
+    do {                                                                                           \
+        const double before = RELOADS(result);                                                     \
+        change;                                                                                    \
+        WAIT_UNTIL(RELOADS(result) > before);                                                      \
+    } while (0)
+
+/* ---- Handshakes ---- */
+
+struct visit {
+    enum tls_use use;
+    const char *file; /* Of the client's certificate; NULL: none */
+    int version;
+    const char *ciphers;
+    SSL_SESSION **session; /* Is offered if there is one, and replaced */
+};
+
+static char served[64]; /* The common name of the server in the last handshake */
+
+static bool pair_shake(SSL *client, SSL *server)
+{
+    BIO *near, *far;
+    assert_true(BIO_new_bio_pair(&near, 65536, &far, 65536));
+    SSL_set_bio(client, near, near);
+    SSL_set_bio(server, far, far);
+    bool done = false;
+    for (int i = 0; i < 4; i++) {
+        done = (SSL_connect(client) == 1) & (SSL_accept(server) == 1);
+    }
+    char byte;
+    done = done && SSL_write(server, "x", 1) == 1 && SSL_read(client, &byte, 1) == 1;
+    ERR_clear_error();
+    return done;
+}
+
+/* Returns "refused", or "nobody", "node NAME" or "client NAMES", perhaps after "resumed ". */
+static const char *visit(struct visit how)
+{
+    static char result[1200];
+    SSL_CTX *ours = tls_context(tls, how.use), *theirs = SSL_CTX_new(TLS_client_method());
+    SSL_CTX_set_security_level(theirs, 0);
+    SSL_CTX_set_min_proto_version(theirs, how.version);
+    SSL_CTX_set_max_proto_version(theirs, how.version);
+    assert_true(how.ciphers == NULL || SSL_CTX_set_cipher_list(theirs, how.ciphers));
+    if (how.file != NULL) {
+        const struct certificate_files files = certificates_files(temp_folder, how.file);
+        assert_true(SSL_CTX_use_certificate_chain_file(theirs, files.certificate));
+        assert_true(SSL_CTX_use_PrivateKey_file(theirs, files.key, SSL_FILETYPE_PEM));
+    }
+    SSL *client = SSL_new(theirs), *server = SSL_new(ours);
+    SSL_CTX_free(ours), SSL_CTX_free(theirs);
+    if (how.session != NULL && *how.session != NULL) {
+        SSL_set_session(client, *how.session);
+    }
+    strcpy(result, "refused");
+    if (pair_shake(client, server)) {
+        struct tls_names names;
+        const bool named = tls_names_of(tls, server, &names);
+        int n = sprintf(result, "%s%s", SSL_session_reused(server) ? "resumed " : "",
+                        !named          ? "nobody"
+                        : names.is_node ? "node"
+                                        : "client");
+        for (size_t i = 0; named && i < names.n; i++) {
+            n += sprintf(result + n, " %s", names.names[i]);
+        }
+        X509_NAME_get_text_by_NID(X509_get_subject_name(SSL_get0_peer_certificate(client)),
+                                  NID_commonName, served, sizeof(served));
+        if (how.session != NULL) {
+            SSL_SESSION_free(*how.session);
+            *how.session = SSL_get1_session(client);
+        }
+        SSL_shutdown(client);
+    }
+    SSL_free(client), SSL_free(server);
+    return result;
+}
+
+#define assert_visit(expected, ...)                                                                \
+    assert_string_equal(visit((struct visit){__VA_ARGS__}), expected)
+
+static void a_certificate_counts_by_the_authority_that_signed_it(void **state)
+{
+    MAKE(.name = "bob", .authority = "other",
+         .alternatives = "URI:spiffe://a/b,IP:10.0.0.1,email:b@c");
+    MAKE(.kind = CERTIFICATE_NODE, .name = "n2", .authority = "other",
+         .alternatives = "DNS:n2.node.tierkv");
+    MAKE(.name = "old", .authority = "other", .until_s = -60);
+    MAKE(.name = "server", .authority = "other", .usages = "serverAuth");
+    assert_opens("n1.pem", "n1.key", "other.pem", "ca.pem");
+    for (size_t i = 0; i < 2; i++) {
+        const int version = versions[i];
+        assert_visit("nobody", .version = version);
+        assert_visit("node n1", .file = "n1", .version = version);
+        assert_visit("client bob spiffe://a/b b@c", .file = "bob", .version = version);
+        assert_visit("client n2 n2.node.tierkv", .file = "n2", .version = version);
+        assert_visit("refused", .file = "ann", .version = version);
+        assert_visit("refused", .file = "old", .version = version);
+        assert_visit("refused", .file = "server", .version = version);
+        assert_visit("node n1", .use = TLS_SERVE_PEERS, .file = "n1", .version = version);
+        assert_visit("nobody", .use = TLS_SERVE_PEERS, .file = "ann", .version = version);
+        assert_visit("refused", .use = TLS_SERVE_PEERS, .file = "n2", .version = version);
+        assert_visit("refused", .use = TLS_SERVE_PEERS, .file = NULL, .version = version);
+    }
+    assert_true(tls_is_node(tls, "n1"));
+    assert_false(tls_is_node(tls, "n2"));
+
+    assert_opens("n1.pem", "n1.key", "", "ca.pem");
+    assert_visit("node n1", .file = "n1");
+    assert_visit("refused", .file = "ann");
+}
+
+static void a_node_calls_only_servers_of_the_peers_authority(void **state)
+{
+    MAKE(.kind = CERTIFICATE_NODE, .name = "n2", .authority = "other");
+    files_join("both.pem", "ca.pem", "other.pem");
+    assert_opens("n2.pem", "n2.key", "ca.pem", "both.pem");
+    SSL_CTX *foreign = tls_context(tls, TLS_SERVE_PEERS);
+    assert_opens("n1.pem", "n1.key", "other.pem", "ca.pem");
+    SSL_CTX *own = tls_context(tls, TLS_SERVE_PEERS), *calling = tls_context(tls, TLS_CALL_PEERS);
+    for (int i = 0; i < 3; i++) {
+        SSL *client = SSL_new(calling), *server = SSL_new(i == 1 ? foreign : own);
+        SSL_set1_host(client, i == 0 ? "n1.node.tierkv" : "n2.node.tierkv");
+        struct tls_names names;
+        assert_int_equal(pair_shake(client, server), i == 0);
+        assert_int_equal(tls_names_of(tls, client, &names) && names.is_node, i == 0);
+        SSL_free(client), SSL_free(server);
+    }
+    SSL_CTX_free(foreign), SSL_CTX_free(own), SSL_CTX_free(calling);
+}
+
+static void old_versions_and_ciphers_are_refused(void **state)
+{
+    assert_opens("n1.pem", "n1.key", "ca.pem", "ca.pem");
+    assert_visit("refused", .version = TLS1_1_VERSION, .ciphers = "ALL");
+    assert_visit("refused", .version = TLS1_2_VERSION, .ciphers = "ALL:!AESGCM:!CHACHA20");
+    assert_visit("nobody", .version = TLS1_2_VERSION, .ciphers = "CHACHA20");
+}
+
+static void a_session_keeps_its_kind_and_ends_with_a_reload(void **state)
+{
+    static const char *const files[] = {"n1", "n2", NULL};
+    static const char *const whom[] = {"resumed node n1", "resumed client n2 n2.node.tierkv",
+                                       "resumed nobody"};
+    MAKE(.kind = CERTIFICATE_NODE, .name = "n2", .authority = "other",
+         .alternatives = "DNS:n2.node.tierkv");
+    assert_opens("n1.pem", "n1.key", "other.pem", "ca.pem");
+    SSL_SESSION *sessions[6] = {0};
+    for (size_t i = 0; i < 6; i++) {
+        assert_visit(whom[i / 2] + strlen("resumed "), .file = files[i / 2],
+                     .version = versions[i % 2], .session = &sessions[i]);
+        assert_visit(whom[i / 2], .version = versions[i % 2], .session = &sessions[i]);
+        assert_visit(whom[i / 2], .version = versions[i % 2], .session = &sessions[i]);
+    }
+    AWAIT_RELOAD("ok", files_join("other.pem", "ca.pem", NULL));
+    for (size_t i = 0; i < 6; i++) {
+        assert_visit("nobody", .version = versions[i % 2], .session = &sessions[i]);
+        SSL_SESSION_free(sessions[i]);
+    }
+}
+
+static void a_session_ends_with_its_certificate(void **state)
+{
+    assert_opens("n1.pem", "n1.key", "ca.pem", "ca.pem");
+    SSL_SESSION *sessions[2] = {0};
+    long life_s = 1;
+    do { /* A busy machine needs a longer life */
+        life_s *= 2;
+        assert_true(life_s < 100);
+        MAKE(.name = "brief", .until_s = life_s);
+    } while (
+        strstr(
+            visit((struct visit){.file = "brief", .version = versions[0], .session = &sessions[0]}),
+            "brief") == NULL ||
+        strstr(
+            visit((struct visit){.file = "brief", .version = versions[1], .session = &sessions[1]}),
+            "brief") == NULL);
+    const time_t end_s = time(NULL) + life_s;
+    WAIT_UNTIL(time(NULL) > end_s);
+    for (size_t i = 0; i < 2; i++) {
+        assert_visit("refused", .file = "brief", .version = versions[i], .session = &sessions[i]);
+        SSL_SESSION_free(sessions[i]);
+    }
+}
+
+static void a_list_revokes_certificates_of_its_authority_alone(void **state)
+{
+    MAKE(.name = "bob", .authority = "other");
+    MAKE(.name = "eve");
+    certificates_node(temp_folder, "n2");
+    certificates_revoke(temp_folder, "ca", "ann");
+    certificates_revoke(temp_folder, "other", "bob");
+    files_join("both.pem", "ca.pem", "other.pem");
+    assert_opens("n1.pem", "n1.key", "both.pem", "ca.pem");
+    assert_visit("refused", .file = "ann");
+    assert_visit("refused", .file = "bob");
+    assert_visit("client eve", .file = "eve");
+
+    certificates_authority(temp_folder, "third");
+    MAKE(.name = "joe", .authority = "third");
+    certificates_revoke(temp_folder, "third", "n2"); /* Not its own: without effect */
+    certificates_authority(temp_folder, "fourth");
+    MAKE(.name = "kim", .authority = "fourth");
+    files_join("both.pem", "third.pem", "fourth.pem");
+    assert_opens("n1.pem", "n1.key", "both.pem", "ca.pem");
+    assert_visit("client joe", .file = "joe");
+    assert_visit("client kim", .file = "kim");
+    assert_visit("node n2", .use = TLS_SERVE_PEERS, .file = "n2");
+}
+
+/* ---- Files ---- */
+
+static void ordinary_files_work(void **state)
+{
+    static const char *const types[] = {"RSA", "ED25519"};
+    for (size_t i = 0; i < 2; i++) {
+        MAKE(.kind = CERTIFICATE_NODE, .name = "n2", .key_type = types[i]);
+        assert_opens("n2.pem", "n2.key", "ca.pem", "ca.pem");
+        assert_visit("node n2", .file = "n2", .version = TLS1_2_VERSION);
+        assert_visit("node n2", .file = "n2", .version = TLS1_3_VERSION);
+    }
+    MAKE(.kind = CERTIFICATE_AUTHORITY, .name = "middle", .authority = "ca");
+    MAKE(.kind = CERTIFICATE_NODE, .name = "n3", .authority = "middle");
+    assert_opens("n3.pem", "n3.key", "middle.pem", "middle.pem");
+    assert_visit("refused", .file = "ann");
+    files_join("n3.pem", "n3.pem", "middle.pem");
+    files_join("all.pem", "n3.key", "n3.pem");
+
+    char *text = whole_file_read(path_of("all.pem"), NULL);
+    FILE *file = fopen(path_of("all.pem"), "w");
+    fputs("\xef\xbb\xbf", file);
+    for (const char *at = text; *at != '\0'; at++) {
+        fprintf(file, *at == '\n' ? "\r%c" : "%c", *at);
+    }
+    fclose(file);
+    free(text);
+    assert_opens("all.pem", "all.pem", "ca.pem", "ca.pem");
+    assert_visit("node n3", .use = TLS_SERVE_PEERS, .file = "n3");
+}
+
+static void each_mistake_is_named_with_its_file(void **state)
+{
+    assert_refused("none.pem", "n1.key", "none.pem: No such file");
+    assert_refused(".", "n1.key", "not a regular file");
+    assert_refused("n1.key", "n1.key", "n1.key: the file has no certificate");
+    assert_refused("n1.pem", "n1.pem", "n1.pem: the file has no private key");
+    assert_refused("n1.pem", "ann.key", "ann.key: the key does not fit the certificate in");
+    assert_refused("ann.pem", "ann.key", "ann.pem: the certificate is not for servers");
+    files_join("x.pem", "ca.pem", "n1.pem");
+    assert_refused("x.pem", "n1.key", "x.pem: this node's certificate must be the first");
+    assert_int_equal(truncate(path_of("x.pem"), 800), 0);
+    assert_refused("x.pem", "n1.key", "x.pem: a block of the file is damaged or cut off");
+    whole_file_write_text(path_of("x.pem"), "");
+    assert_refused("x.pem", "n1.key", "x.pem: the file is empty");
+
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    BIO *encrypted = BIO_new_file(path_of("x.key"), "w"),
+        *der = BIO_new_file(path_of("x.der"), "w");
+    PEM_write_bio_PrivateKey(encrypted, key, EVP_aes_128_cbc(), (const unsigned char *)"word", 4, NULL,
+                             NULL);
+    i2d_PrivateKey_bio(der, key);
+    BIO_free(encrypted), BIO_free(der), EVP_PKEY_free(key);
+    assert_refused("n1.pem", "x.key", "x.key: the key is encrypted");
+    assert_refused("n1.pem", "x.der", "x.der: the file seems to be DER");
+
+    MAKE(.kind = CERTIFICATE_NODE, .name = "x", .until_s = -60);
+    assert_refused("x.pem", "x.key", "x.pem: the certificate expired at 2");
+    MAKE(.kind = CERTIFICATE_NODE, .name = "x", .from_s = DAY_S);
+    assert_refused("x.pem", "x.key", "x.pem: the certificate is not valid before 2");
+    MAKE(.kind = CERTIFICATE_NODE, .name = "x", .usages = "serverAuth");
+    assert_refused("x.pem", "x.key", "x.pem: the certificate lacks the usage clientAuth");
+    MAKE(.kind = CERTIFICATE_NODE, .name = "x", .authority = "other");
+    assert_refused("x.pem", "x.key", "x.pem: no authority in");
+    MAKE(.kind = CERTIFICATE_NODE, .name = "x", .key_type = "RSA1024");
+    assert_refused("x.pem", "x.key", "x.pem: OpenSSL refuses the certificate: ee key too small");
+    MAKE(.kind = CERTIFICATE_AUTHORITY, .name = "ca", .until_s = -60);
+    assert_refused("n1.pem", "n1.key", "ca.pem: the certificate expired");
+}
+
+static void assert_serves(const char *name)
+{
+    assert_visit("client ann", .file = "ann");
+    assert_string_equal(served, name);
+}
+
+#define RENEWAL(common_name, its_file)                                                             \
+    MAKE(.kind = CERTIFICATE_NODE, .name = (common_name), .file = (its_file),                      \
+         .alternatives = "DNS:n1.node.tierkv")
+
+static void files_are_reloaded_once_they_fit_together(void **state)
+{
+    assert_opens("n1.pem", "n1.key", "ca.pem", "ca.pem");
+    AWAIT_RELOAD("ok", RENEWAL("in place", "n1"));
+    assert_serves("in place");
+
+    RENEWAL("renamed", "next");
+    AWAIT_RELOAD("failed", rename(path_of("next.pem"), path_of("n1.pem")));
+    assert_serves("in place");
+    AWAIT_RELOAD("ok", rename(path_of("next.key"), path_of("n1.key")));
+    assert_serves("renamed");
+
+    AWAIT_RELOAD("failed", MAKE(.kind = CERTIFICATE_NODE, .name = "n2", .file = "n1"));
+    assert_serves("renamed");
+}
+
+static void a_swapped_link_to_a_folder_is_followed(void **state)
+{
+    assert_true(mkdir(path_of("a"), 0700) == 0 && mkdir(path_of("b"), 0700) == 0);
+    RENEWAL("a", "a/tls");
+    RENEWAL("b", "b/tls");
+    assert_true(symlink("a", path_of("..data")) == 0 && symlink("b", path_of("..next")) == 0 &&
+                symlink("..data/tls.pem", path_of("tls.pem")) == 0 &&
+                symlink("..data/tls.key", path_of("tls.key")) == 0);
+    assert_opens("tls.pem", "tls.key", "ca.pem", "ca.pem");
+    assert_serves("a");
+    AWAIT_RELOAD("ok", rename(path_of("..next"), path_of("..data")));
+    assert_serves("b");
+}
+
+static bool warns(long from_s, long until_s)
+{
+    struct pem_certificates file;
+    struct tls_problem unused;
+    const struct certificate_files files = MAKE(.name = "x", .from_s = from_s, .until_s = until_s);
+    assert_int_equal(pem_certificates_read(files.certificate, &file, &unused), 0);
+    const bool warned = expiry_warn(file.certificates, "x.pem", time(NULL));
+    pem_certificates_free(&file);
+    return warned;
+}
+
+static void expiry_is_a_metric_and_a_warning(void **state)
+{
+    const double now_s = (double)time(NULL);
+    MAKE(.kind = CERTIFICATE_NODE, .name = "n1", .until_s = 50 * DAY_S);
+    assert_opens("n1.pem", "n1.key", "ca.pem", "ca.pem");
+    assert_in_range(metric("seconds{side=\"peers\",file=\"certificate\"}") - now_s, 50 * DAY_S,
+                    51 * DAY_S);
+    assert_in_range(metric("seconds{side=\"clients\",file=\"authority\"}") - now_s, 364 * DAY_S,
+                    366 * DAY_S);
+    assert_false(warns(-300 * DAY_S, 31 * DAY_S));
+    assert_true(warns(-300 * DAY_S, 29 * DAY_S));
+    assert_false(warns(-5 * DAY_S, 4 * DAY_S));
+    assert_true(warns(-7 * DAY_S, 2 * DAY_S));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_certificate_counts_by_the_authority_that_signed_it),
+        TEST(a_node_calls_only_servers_of_the_peers_authority),
+        TEST(old_versions_and_ciphers_are_refused),
+        TEST(a_session_keeps_its_kind_and_ends_with_a_reload),
+        TEST(a_session_ends_with_its_certificate),
+        TEST(a_list_revokes_certificates_of_its_authority_alone),
+        TEST(ordinary_files_work),
+        TEST(each_mistake_is_named_with_its_file),
+        TEST(files_are_reloaded_once_they_fit_together),
+        TEST(a_swapped_link_to_a_folder_is_followed),
+        TEST(expiry_is_a_metric_and_a_warning),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
