@@ -77,6 +77,9 @@ void grpc_begin(struct connection *connection)
 {
     connection->unknown = true;
     h2o_socket_read_start(connection->socket, on_first_bytes);
+    if (connection->socket->input->size > 0) { /* They came with the end of the TLS handshake */
+        on_first_bytes(connection->socket, NULL);
+    }
 }
 
 void grpc_turn(struct loop *loop)

@@ -6,6 +6,8 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "grpc/front.h"
+#include "http/channel.h"
+#include "http/handshake.h"
 #include "http/websocket.h"
 
 #include <h2o/http2_internal.h>
@@ -266,6 +268,11 @@ static void connections_look(struct loop *loop, uint64_t now)
             grpc_look(connection, now);
         } else if (connection->websocket != NULL) {
             websocket_look(connection, now);
+        } else if (connection->handshake != NULL) {
+            handshake_look(connection, now);
+        }
+        if (connection->channel != NULL) {
+            connection->held_bytes += channel_unsent_bytes(connection->channel);
         }
     }
     config->http1.callbacks.foreach_request(&loop->context, request_look, NULL);

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "http/buffers.h"
+#include "http/channel.h"
 #include "http/guard_body.h"
 #include "http/guard_clock.h"
 #include "http/guard_expect.h"
@@ -304,13 +305,18 @@ void h2o_socket_read_start(h2o_socket_t *sock, h2o_socket_cb cb)
     if (cb == atomic_load_explicit(&library_on_read, memory_order_relaxed)) {
         cb = on_read;
     }
-    library.socket_read_start(sock, cb);
+    struct channel *channel = channel_of(sock);
+    library.socket_read_start(sock, channel != NULL ? channel_reader(channel, cb) : cb);
 }
 
 void h2o_socket_close(h2o_socket_t *socket)
 {
     if (parsing != NULL && parsing->socket == socket) {
         parsing->closed = true;
+    }
+    struct channel *channel = channel_of(socket);
+    if (channel != NULL) {
+        channel_free(channel);
     }
     library.socket_close(socket);
 }

@@ -7,11 +7,12 @@
  * If libh2o cannot parse a request at all, no filter runs: it writes a fixed text to the socket. So
  * this file defines h2o_socket_write(), which the library calls instead of its own, and replaces
  * that text. libh2o's 100 passes there, too, so that some clients are redirected instead
- * (early_redirect.h).
+ * (early_redirect.h). Writes of a connection with TLS go on to its channel.
  */
 #include "http/library_errors.h"
 
 #include "base/metrics.h"
+#include "http/channel.h"
 #include "http/early_redirect.h"
 #include "http/linger.h"
 #include "http/loop.h"
@@ -114,25 +115,40 @@ static bool pieces_begin_with(const h2o_iovec_t *pieces, size_t n, const char *s
     return n == 1 && pieces->len >= length && memcmp(pieces->base, start, length) == 0;
 }
 
-#pragma GCC visibility push(default)
-
-/* The parameters have the library's names. */
-void h2o_socket_write(h2o_socket_t *sock, h2o_iovec_t *bufs, size_t bufcnt, h2o_socket_cb cb)
+static void socket_write(h2o_socket_t *socket, h2o_iovec_t *pieces, size_t n,
+                         h2o_socket_cb on_written)
 {
     static _Atomic(write_function) original;
     write_function write = original;
-    const char *answer;
-    h2o_iovec_t piece;
+    struct channel *channel = channel_of(socket);
 
     if (write == NULL) {
         write = (write_function)dlsym(RTLD_NEXT, "h2o_socket_write");
         original = write;
     }
+    if (channel == NULL) {
+        write(socket, pieces, n, on_written);
+        return;
+    }
+    const h2o_socket_cb on_over = channel_write(channel, pieces, n, on_written);
+    if (on_over != NULL) {
+        write(socket, pieces, 0, on_over);
+    }
+}
+
+#pragma GCC visibility push(default)
+
+/* The parameters have the library's names. */
+void h2o_socket_write(h2o_socket_t *sock, h2o_iovec_t *bufs, size_t bufcnt, h2o_socket_cb cb)
+{
+    const char *answer;
+    h2o_iovec_t piece;
+
     if (pieces_begin_with(bufs, bufcnt, go_on) && early_redirect_send(sock)) {
         return;
     }
     if (!pieces_begin_with(bufs, bufcnt, plain_refusal)) {
-        write(sock, bufs, bufcnt, cb);
+        socket_write(sock, bufs, bufcnt, cb);
         return;
     }
     metrics_add(METRIC_RESPONSES_4XX, 1);
@@ -140,7 +156,7 @@ void h2o_socket_write(h2o_socket_t *sock, h2o_iovec_t *bufs, size_t bufcnt, h2o_
     answer =
         malformed_answer(sock->input->bytes, sock->input->size, H2O_MAX_REQLEN, H2O_MAX_HEADERS);
     piece = h2o_iovec_init(answer, strlen(answer));
-    write(sock, &piece, 1, cb);
+    socket_write(sock, &piece, 1, cb);
 }
 
 #pragma GCC visibility pop

@@ -8,10 +8,13 @@
 #include "base/metrics.h"
 #include "grpc/front.h"
 #include "http/buffers.h"
+#include "http/channel.h"
+#include "http/handshake.h"
 #include "http/linger.h"
 #include "http/passwords.h"
 #include "http/request.h"
 #include "http/watching.h"
+#include "security/tls/tls.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -144,6 +147,20 @@ static bool connection_fits(struct loop *loop, uint32_t open)
            (open < most + 2 * CONNECTIONS_SPARE && surplus_cut(loop));
 }
 
+void connection_serve(struct connection *connection, bool is_http2)
+{
+    struct loop *loop = connection->loop;
+
+    if (connection->takes_grpc) {
+        grpc_begin(connection);
+    } else if (is_http2) {
+        h2o_http2_accept(&loop->accept, connection->socket,
+                         *h2o_get_timestamp(&loop->context, NULL, NULL));
+    } else {
+        h2o_accept(&loop->accept, connection->socket);
+    }
+}
+
 /* `any`: the connection may be gRPC's. */
 static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
 {
@@ -163,6 +180,7 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     *connection = (struct connection){.loop = loop,
                                       .socket = socket,
                                       .lingering_fd = -1,
+                                      .takes_grpc = any,
                                       .surplus = open >= loop->server->options.connections_max,
                                       .next = loop->connections,
                                       .link = &loop->connections};
@@ -177,10 +195,10 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
      * not. */
     (void)setsockopt(h2o_socket_get_fd(socket), IPPROTO_TCP, TCP_USER_TIMEOUT, &stalled_ms_max,
                      sizeof(stalled_ms_max));
-    if (any) {
-        grpc_begin(connection);
+    if (loop->handshakes.room != NULL) {
+        handshake_begin(connection);
     } else {
-        h2o_accept(&loop->accept, socket);
+        connection_serve(connection, false);
     }
 }
 
@@ -419,7 +437,9 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
         snprintf(error_text, error_text_size, "descriptors: %s", strerror(errno));
         goto fail;
     }
-    if (etcd_listeners->n > 0 && grpc_open(loop) != 0) {
+    if ((etcd_listeners->n > 0 && grpc_open(loop) != 0) ||
+        (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
+         (loop->handshakes.room = channel_room_new()) == NULL)) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -458,6 +478,7 @@ void loop_close(struct loop *loop)
     free(loop->spare);
     grpc_close(loop);
     linger_end_all(loop);
+    channel_room_free(loop->handshakes.room);
     h2o_context_dispose(&loop->context);
     h2o_evloop_destroy(loop->context.loop); /* Frees the closed sockets, too */
 }

@@ -35,6 +35,10 @@ struct http_server {
     pthread_mutex_t watching_mutex;
     int watching_loops;    /* Those that want the feed of changes */
     struct logins *logins; /* The thread for passwords */
+    struct {               /* For handshake.c */
+        pthread_mutex_t mutex;
+        struct throttle *throttle; /* NULL: there is no limit */
+    } handshakes;
     size_t n_loops;
     struct loop *loops;
 };
@@ -43,7 +47,10 @@ struct connection {
     struct loop *loop;
     h2o_socket_t *socket;
     struct connection *next, **link;
-    bool surplus; /* Opened beyond connections_max */
+    bool surplus;                /* Opened beyond connections_max */
+    bool takes_grpc;             /* It has come to etcd_listen */
+    struct handshake *handshake; /* NULL: it is over, or the port has no TLS */
+    struct channel *channel;     /* NULL: it has no TLS, or not yet */
     struct source source;
     bool is_local;                 /* The client is on this machine */
     struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
@@ -109,6 +116,11 @@ struct loop {
         bool refused;        /* An answer found no room since the last check */
         uint64_t warned_ms;
     } buffers;
+    struct {                       /* For handshake.c */
+        struct channel_room *room; /* NULL: clients have no TLS */
+        size_t n_waiting;          /* For their turn */
+        uint64_t failure_warned_ms, flood_warned_ms;
+    } handshakes;
     struct watching *watching;  /* Requests that wait for changes */
     struct grpc_front *grpc;    /* NULL: there is no listener for it */
     struct request *spare;      /* For the next GET: most need one only for a moment */
@@ -131,6 +143,8 @@ struct loop {
     _Atomic uint64_t drain_until; /* Any thread: monotonic ms */
 };
 
+/* Gives a new connection to libh2o or to gRPC. `is_http2`: ALPN has chosen it. */
+void connection_serve(struct connection *connection, bool is_http2);
 /* Lets the loop watch a descriptor that someone else owns. NULL: there are no more descriptors. */
 h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback);
 /* Updates the loop's view of the replica. */

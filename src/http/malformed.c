@@ -69,3 +69,9 @@ const char *malformed_answer(const char *head, size_t n, size_t bytes_max, size_
     }
     return line_answer(head, (size_t)((line_end != NULL ? line_end : end) - head));
 }
+
+const char *malformed_answer_not_tls(void)
+{
+    return ANSWER("400 Bad Request", "tls_required",
+                  "this port requires TLS: use https:// instead of http://");
+}

@@ -4,6 +4,7 @@
 #include "base/metrics.h"
 #include "base/utf8.h"
 #include "http/api.h"
+#include "http/channel.h"
 #include "http/json_text.h"
 
 #include <stdio.h>
@@ -213,8 +214,10 @@ static void redirect(h2o_req_t *req, struct loop *loop, enum outcome outcome)
         return;
     }
     respond_begin(req, loop, 307);
+    const char *scheme =
+        channel_of(req->conn->callbacks->get_socket(req->conn)) != NULL ? "https://" : "http://";
     location =
-        h2o_concat(&req->pool, h2o_iovec_init(H2O_STRLIT("http://")),
+        h2o_concat(&req->pool, h2o_iovec_init(scheme, strlen(scheme)),
                    h2o_iovec_init(loop->view.leader, loop->view.leader_len), req->input.path);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_LOCATION, NULL, location.base,
                    location.len);

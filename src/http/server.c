@@ -5,6 +5,7 @@
 #include "http/framing.h"
 #include "http/gate.h"
 #include "http/guard.h"
+#include "http/handshake.h"
 #include "http/library_errors.h"
 #include "http/linger.h"
 #include "http/loop.h"
@@ -281,7 +282,7 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     server->logins = logins_start();
     if (server->loops == NULL || server->logins == NULL || server->options.listen == NULL ||
         server->options.etcd_listen == NULL || server->options.name == NULL ||
-        server->options.allowed_origins == NULL) {
+        server->options.allowed_origins == NULL || handshakes_open(server) != 0) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -331,6 +332,7 @@ void http_server_free(struct http_server *server)
         loop_free(&server->loops[i]);
     }
     pthread_mutex_destroy(&server->watching_mutex);
+    handshakes_close(server);
     h2o_config_dispose(&server->config);
     free(server->loops);
     free((char *)(uintptr_t)server->options.listen);

@@ -1,6 +1,7 @@
 /* See cluster.h. Processes, ports and folders. Every wait has a limit. */
 #include "lib/cluster.h"
 
+#include "lib/certificates.h"
 #include "lib/hosts.h"
 #include "lib/http.h"
 #include "lib/port.h"
@@ -37,6 +38,7 @@ struct cluster {
     char endpoints[CLUSTER_NODES_MAX * ADDRESS_BYTES];
     struct node nodes[CLUSTER_NODES_MAX];
     size_t n_nodes;
+    bool has_tls;
 };
 
 /* Clusters that were not stopped yet. */
@@ -142,8 +144,38 @@ struct cluster *cluster_start(size_t n_nodes, const char *const flags[])
     return cluster;
 }
 
+void cluster_use_tls(struct cluster *cluster)
+{
+    const struct certificate_files authority = certificates_authority(cluster->folder, "ca");
+    certificates_client(cluster->folder, "root");
+    for (size_t i = 0; i < cluster->n_nodes; i++) {
+        struct node *node = &cluster->nodes[i];
+        char name[32], alternatives[128];
+        snprintf(name, sizeof(name), "n%zu", i);
+        snprintf(alternatives, sizeof(alternatives), "DNS:%s.node.tierkv,DNS:localhost,IP:%.*s",
+                 name, (int)strcspn(node->http, ":"), node->http);
+        const struct certificate_files files = certificates_make(
+            cluster->folder, (struct certificate_options){.kind = CERTIFICATE_NODE,
+                                                          .name = name,
+                                                          .alternatives = alternatives});
+        add_flag(node, "--tls-certificate=%s", files.certificate);
+        add_flag(node, "--tls-key=%s", files.key);
+        add_flag(node, "--tls-authority=%s", authority.certificate);
+    }
+    cluster->has_tls = true;
+    http_use_tls(cluster->folder, "n0");
+}
+
+const char *cluster_folder(const struct cluster *cluster)
+{
+    return cluster->folder;
+}
+
 static void release(struct cluster *cluster, bool keep)
 {
+    if (cluster->has_tls) {
+        http_use_tls(NULL, NULL);
+    }
     for (size_t slot = 0; slot < CLUSTERS_MAX; slot++) {
         if (alive[slot] == cluster) {
             alive[slot] = NULL;

@@ -29,6 +29,11 @@ void cluster_use_program(const char *path);
 struct cluster *cluster_new(size_t n_nodes, const char *const flags[]);
 /* Like cluster_new(), but also starts all nodes and waits until each is ready. */
 struct cluster *cluster_start(size_t n_nodes, const char *const flags[]);
+/* Before the first start: gives each node a certificate, so that it requires TLS on all ports. Calls
+ * http_use_tls() with the node n0 as the default, until the cluster stops. */
+void cluster_use_tls(struct cluster *cluster);
+/* After cluster_use_tls() it has the files of lib/certificates.h: ca, root, n0, n1 and so on. Borrowed. */
+const char *cluster_folder(const struct cluster *cluster);
 /* Sends SIGTERM to each running node, which must end with status 0. Then removes the folder and
  * frees the cluster. */
 void cluster_stop(struct cluster *cluster);

@@ -2,6 +2,8 @@
  * sees. */
 #include "lib/http.h"
 
+#include "lib/certificates.h"
+
 #include <curl/curl.h>
 #include <errno.h>
 #include <stdio.h>
@@ -51,6 +53,26 @@ static size_t on_header(char *bytes, size_t unit, size_t count, void *context)
     return length;
 }
 
+static char tls_folder[CERTIFICATES_PATH_BYTES], tls_as[128];
+
+void http_use_tls(const char *folder, const char *as)
+{
+    snprintf(tls_folder, sizeof(tls_folder), "%s", folder != NULL ? folder : "");
+    snprintf(tls_as, sizeof(tls_as), "%s", as != NULL ? as : "");
+}
+
+static void tls_set(CURL *curl, const char *as)
+{
+    const struct certificate_files authority = certificates_files(tls_folder, "ca");
+    const struct certificate_files own = certificates_files(tls_folder, as);
+    curl_easy_setopt(curl, CURLOPT_CAINFO, authority.certificate);
+    curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    if (*as != '\0') {
+        curl_easy_setopt(curl, CURLOPT_SSLCERT, own.certificate);
+        curl_easy_setopt(curl, CURLOPT_SSLKEY, own.key);
+    }
+}
+
 void http_run(const struct http_request *request, struct http_answer *ret_answer)
 {
     static const long versions[] = {
@@ -63,7 +85,12 @@ void http_run(const struct http_request *request, struct http_answer *ret_answer
     CURL *curl = must(curl_easy_init());
 
     *ret_answer = (struct http_answer){.body = must(calloc(1, 1))};
-    snprintf(url, sizeof(url), "http://%s%s", request->address, request->path);
+    const bool has_tls = tls_folder[0] != '\0' && !request->plain;
+    if (has_tls) {
+        tls_set(curl, request->as != NULL ? request->as : tls_as);
+    }
+    snprintf(url, sizeof(url), "%s://%s%s", has_tls ? "https" : "http", request->address,
+             request->path);
     for (size_t i = 0; i < 4 && request->headers[i] != NULL; i++) {
         headers = must(curl_slist_append(headers, request->headers[i]));
     }
@@ -73,7 +100,9 @@ void http_run(const struct http_request *request, struct http_answer *ret_answer
     curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, versions[request->version]);
+    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION,
+                     has_tls && request->version == HTTP_2 ? CURL_HTTP_VERSION_2TLS
+                                                           : versions[request->version]);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
                      (long)(request->timeout_ms != 0 ? request->timeout_ms : HTTP_TIMEOUT_MS));
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);

@@ -25,6 +25,9 @@ struct http_request {
     enum http_version version;
     bool follow;         /* Follow redirects, like curl -L */
     uint32_t timeout_ms; /* 0: HTTP_TIMEOUT_MS */
+    /* These count after http_use_tls(). */
+    const char *as; /* NAME.pem and NAME.key of the folder; NULL: the default; "": no certificate */
+    bool plain;     /* Without TLS all the same */
 };
 
 struct http_answer {
@@ -35,6 +38,10 @@ struct http_answer {
     size_t body_len;
     char headers[8192]; /* Of the last answer, one on each line */
 };
+
+/* From now on requests use TLS, and trust ca.pem of this folder of lib/certificates.h. `as` is the default of
+ * requests, and may be NULL. folder = NULL: no TLS again. Copies both. Not while other threads send requests. */
+void http_use_tls(const char *folder, const char *as);
 
 /* Call http_free() on the answer. Any thread. */
 void http_run(const struct http_request *request, struct http_answer *ret_answer);
