@@ -8,7 +8,7 @@
 #ifndef TIERKV_GRPC_CALL_H
 #define TIERKV_GRPC_CALL_H
 
-#include "http/loop.h"
+#include "http/caller.h"
 #include "http/text.h"
 
 /* The codes that this server uses. */
@@ -33,6 +33,10 @@ struct grpc_call {
     void *own; /* The endpoint's, of method->own_bytes: zeros at first */
     /* The client wants an error if this node knows no leader: etcd's field hasleader */
     bool needs_leader;
+    /* By the field `token`, else by `authorization`, else by the certificate of the connection */
+    struct caller caller;
+    /* Of a call that is not unary: when the caller's login ends, in Unix time. UINT64_MAX: it has none */
+    uint64_t login_until_ms;
 };
 
 struct grpc_method {
@@ -50,9 +54,13 @@ struct grpc_method {
     void (*closed)(struct grpc_call *call);
 };
 
-/* Where the endpoints register: NULL if there is no such method. */
+/* Where the endpoints register. */
 struct grpc_api {
+    /* NULL: there is no such method. */
     const struct grpc_method *(*find)(const char *path, size_t length);
+    /* Ends the call unless its caller may use the method. It comes before all functions of the method but
+     * `closed`. It comes again before a unary message if the rights have changed since. NULL: anybody may */
+    void (*admit)(struct grpc_call *call);
 };
 
 /* Append the message to the text between these two calls. A text that has failed (out of memory) ends the

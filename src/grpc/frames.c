@@ -2,6 +2,7 @@
 #include "grpc/frames.h"
 
 #include "grpc/fields.h"
+#include "http/gate.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -164,6 +165,32 @@ static void path_take(struct grpc_session *session, const uint8_t *path, size_t 
     }
 }
 
+/* The stream whose header is being read. Its method is known, since :path comes before all ordinary fields.
+ * NULL: out of memory. */
+static struct grpc_stream *stream_need(struct grpc_session *session, int32_t id)
+{
+    struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session->http2, id);
+
+    if (stream == NULL) {
+        stream = grpc_stream_open(session, id);
+        nghttp2_session_set_stream_user_data(session->http2, id, stream);
+    }
+    return stream;
+}
+
+/* The stream gets its caller at once, so that no token has to be kept. */
+static int token_take(struct grpc_session *session, int32_t id, enum grpc_credential credential,
+                      h2o_iovec_t value)
+{
+    struct grpc_stream *stream = stream_need(session, id);
+
+    if (stream == NULL) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    grpc_stream_identify(stream, credential, gate_bearer_read(value));
+    return 0;
+}
+
 static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const uint8_t *name,
                      size_t name_n, const uint8_t *value, size_t value_n, uint8_t flags,
                      void *user_data)
@@ -190,6 +217,10 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
         text_keep(head->encoding, sizeof(head->encoding), value, head->compresses ? 0 : value_n);
     } else if (IS(name, name_n, "hasleader")) {
         head->needs_leader = IS(value, value_n, "true");
+    } else if (IS(name, name_n, "token") || IS(name, name_n, "authorization")) {
+        return token_take(session, frame->hd.stream_id,
+                          name[0] == 't' ? CREDENTIAL_TOKEN : CREDENTIAL_AUTHORIZATION,
+                          h2o_iovec_init(value, value_n));
     }
     return 0;
 }
@@ -206,7 +237,7 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
 
     (void)flags;
     (void)user_data;
-    if (stream != NULL) {
+    if (stream != NULL && stream->begun) {
         grpc_stream_receive(stream, bytes, n);
     }
     return 0;
@@ -225,15 +256,15 @@ static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *us
         return 0;
     }
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
-        stream = grpc_stream_open(session, frame->hd.stream_id);
+        stream = stream_need(session, frame->hd.stream_id);
         if (stream == NULL) {
             return nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                                              NGHTTP2_INTERNAL_ERROR);
         }
-        nghttp2_session_set_stream_user_data(http2, frame->hd.stream_id, stream);
+        grpc_stream_begin(stream);
     }
     stream = stream_find(http2, frame->hd.stream_id);
-    if (stream != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+    if (stream != NULL && stream->begun && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
         grpc_stream_finish(stream);
     }
     return 0;

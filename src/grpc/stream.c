@@ -6,6 +6,7 @@
 #include "grpc/fields.h"
 #include "grpc/inflate.h"
 #include "http/buffers.h"
+#include "security/token.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -304,6 +305,17 @@ static void head_check(struct grpc_stream *stream)
     }
 }
 
+static void caller_admit(struct grpc_stream *stream)
+{
+    const struct grpc_api *api = stream->call.loop->server->options.grpc_api;
+    const uint64_t version = loop_grants(stream->call.loop)->version + 1;
+
+    if (!stream->ended && stream->admitted_version != version && api->admit != NULL) {
+        stream->admitted_version = version;
+        api->admit(&stream->call);
+    }
+}
+
 struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
 {
     const struct request_head *head = &session->head;
@@ -316,20 +328,49 @@ struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
     stream->session = session;
     stream->id = id;
     stream->http_status = 200;
-    stream->call = (struct grpc_call){.method = head->method,
-                                      .loop = session->front->loop,
-                                      .own = stream->own,
-                                      .needs_leader = head->needs_leader};
+    stream->call.method = head->method;
+    stream->call.loop = session->front->loop;
+    stream->call.own = stream->own;
+    stream->call.login_until_ms = UINT64_MAX;
     h2o_linklist_insert(&session->streams, &stream->all);
     session->n_streams++;
+    return stream;
+}
+
+void grpc_stream_identify(struct grpc_stream *stream, enum grpc_credential credential,
+                          h2o_iovec_t token)
+{
+    struct grpc_call *call = &stream->call;
+
+    if (credential <= stream->credential || token.len == 0 || call->method == NULL) {
+        return;
+    }
+    stream->credential = credential;
+    caller_identify(stream->session->connection, token, &call->caller);
+    if (!call->method->unary) {
+        call->login_until_ms = token_identify(loop_grants(call->loop), token.base, token.len, 0,
+                                              &(struct client_identity){0});
+    }
+}
+
+void grpc_stream_begin(struct grpc_stream *stream)
+{
+    struct grpc_session *session = stream->session;
+    const struct request_head *head = &session->head;
+
+    if (stream->credential == CREDENTIAL_NONE) {
+        caller_identify(session->connection, (h2o_iovec_t){0}, &stream->call.caller);
+    }
+    stream->begun = true;
+    stream->call.needs_leader = head->needs_leader;
     stream->compresses = head->compresses;
     head_check(stream);
+    caller_admit(stream);
     if (!stream->ended && head->has_timeout) {
         deadline_add(&session->front->deadlines, &stream->deadline,
                      clock_now_ms() + head->timeout_ms);
     }
     stream_count(stream);
-    return stream;
 }
 
 void grpc_stream_close(struct grpc_stream *stream)
@@ -452,6 +493,7 @@ void grpc_stream_finish(struct grpc_stream *stream)
         end_with(stream, GRPC_INTERNAL, "the call ends without a complete message");
     } else if (method->unary) {
         stream->began_us = clock_now_us();
+        caller_admit(stream);
         message_deliver(stream);
     } else if (method->finished != NULL) {
         method->finished(&stream->call);

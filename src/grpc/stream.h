@@ -6,6 +6,9 @@
 #include "grpc/envelope.h"
 #include "grpc/session.h"
 
+/* Where the caller comes from. A later one counts before an earlier one. */
+enum grpc_credential { CREDENTIAL_NONE, CREDENTIAL_AUTHORIZATION, CREDENTIAL_TOKEN };
+
 struct grpc_stream {
     h2o_linklist_t all, noted; /* In its session; `noted`: ready or emptied */
     struct grpc_stream *next_spare;
@@ -17,7 +20,10 @@ struct grpc_stream {
     size_t taken;      /* By nghttp2, from `out` */
     size_t message_at; /* Where the whole messages end, and the endpoint's next one begins */
     size_t counted_held, counted_unsent;
-    uint64_t began_us;    /* Of the endpoint's work on a unary call; or 0 */
+    uint64_t began_us;         /* Of the endpoint's work on a unary call; or 0 */
+    uint64_t admitted_version; /* Of the grants */
+    enum grpc_credential credential;
+    bool begun;           /* Its header is complete */
     bool compresses;      /* The client may */
     bool wants_room;      /* Its endpoint waits for `sent` */
     bool answering;       /* nghttp2 knows of the answer */
@@ -33,8 +39,13 @@ struct grpc_stream {
     _Alignas(16) char own[];
 };
 
-/* Begins a call by session->head. NULL: out of memory */
+/* For the method of session->head. NULL: out of memory */
 struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id);
+/* A field of the header has a token. */
+void grpc_stream_identify(struct grpc_stream *stream, enum grpc_credential credential,
+                          h2o_iovec_t token);
+/* The header is complete: begins the call by session->head. */
+void grpc_stream_begin(struct grpc_stream *stream);
 /* Tells the endpoint, and forgets the stream. */
 void grpc_stream_close(struct grpc_stream *stream);
 void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n);

@@ -1,6 +1,7 @@
 /* See call.h. */
 #include "api/etcd/call.h"
 
+#include "api/etcd/permit.h"
 #include "api/etcd/select.h"
 
 #include <stdatomic.h>
@@ -16,15 +17,18 @@
  * replica sets it, for the only node of this process. */
 static _Atomic uint64_t compacted;
 
-void etcd_call_open(struct call *call, struct tiers *tiers, const struct replica *replica,
-                    size_t value_bytes_max, uint32_t ttl_ms_min)
+void etcd_call_open(struct call *call, struct loop *loop, const struct caller *caller)
 {
+    const struct http_server_options *options = &loop->server->options;
+
     *call = (struct call){.arena = {.bytes_max = SIZE_MAX},
                           .work = {.bytes_max = WORK_BYTES_MAX},
-                          .tiers = tiers,
-                          .replica = replica,
-                          .value_bytes_max = value_bytes_max,
-                          .ttl_ms_min = ttl_ms_min};
+                          .tiers = options->tiers,
+                          .replica = options->replica,
+                          .loop = loop,
+                          .caller = caller,
+                          .value_bytes_max = options->max_value_bytes,
+                          .ttl_ms_min = options->leaderless_ms_max / 2}; /* 1.5 election timeouts */
 }
 
 void etcd_call_close(struct call *call)
@@ -117,8 +121,12 @@ void etcd_call_compacted(void *context, uint64_t revision)
 
 static enum step range_read(struct call *call);
 
+/* The right may have ended during the read. */
 static enum step range_fetched(struct call *call)
 {
+    if (!permit_span(call, RIGHT_READ, &call->span)) {
+        return STEP_DONE;
+    }
     if (call->fetch.lost) {
         return etcd_call_lost(call, range_read);
     }
@@ -138,13 +146,12 @@ static enum step range_read(struct call *call)
     const struct etcd_range *request = call->range_request;
 
     arena_clear(&call->work);
-    call->fetch = (struct fetch){.values = select_values(request),
+    call->fetch = (struct fetch){.span = call->span,
+                                 .values = select_values(request),
                                  .keep = select_keep(request),
                                  .at = request->revision > 0 ? (uint64_t)request->revision : 0,
                                  .then = range_fetched};
-    return span_make(&call->work, request->key, request->range_end, &call->fetch.span)
-               ? fetch_begin(call)
-               : etcd_call_fail(call, ETCD_BUSY);
+    return fetch_begin(call);
 }
 
 static enum step range_confirmed(struct call *call)
@@ -155,10 +162,18 @@ static enum step range_confirmed(struct call *call)
 
 static enum step range_begin(struct call *call)
 {
-    if (call->range_request->key.n == 0) {
+    const struct etcd_range *request = call->range_request;
+
+    if (request->key.n == 0) {
         return etcd_call_fail(call, ETCD_EMPTY_KEY);
     }
-    if (call->range_request->serializable) {
+    if (!span_make(&call->arena, request->key, request->range_end, &call->span)) {
+        return etcd_call_fail(call, ETCD_BUSY);
+    }
+    if (!permit_span(call, RIGHT_READ, &call->span)) {
+        return STEP_DONE;
+    }
+    if (request->serializable) {
         return range_read(call);
     }
     call->resume = range_confirmed;

@@ -9,6 +9,10 @@
 #include "api/etcd/txn.h"
 #include "raft/replica.h"
 
+struct caller;
+struct loop;
+struct password_answer;
+
 /* The results go into the members of struct call that are named here, and are valid until the next
  * call->resume has returned. */
 enum step {
@@ -21,7 +25,9 @@ enum step {
     /* Wait for a change of call->watched after call->revision -> status (REPLICA_), and its revision;
      * 0: it is not known whether there was one */
     STEP_WATCH,
-    STEP_DONE, /* call->error, or the answer */
+    STEP_PASSWORD_CHECK, /* Check the name and the password of call->auth -> password */
+    STEP_PASSWORD_HASH,  /* Hash the password of call->auth -> password */
+    STEP_DONE,           /* call->error, or the answer */
 };
 
 struct call {
@@ -29,6 +35,8 @@ struct call {
     struct arena work;  /* Of what was read. Each attempt begins anew */
     struct tiers *tiers;
     const struct replica *replica;
+    struct loop *loop;           /* Knows the rights: see permit.h */
+    const struct caller *caller; /* Borrowed */
     size_t value_bytes_max;
     uint32_t ttl_ms_min; /* Of a new lease, so that it outlasts an election */
     enum step (*resume)(struct call *call);
@@ -38,11 +46,13 @@ struct call {
 
     struct etcd_bytes key;
     const struct span *watched;
+    unsigned watched_rights; /* The wait ends when the caller loses them */
     struct tiers_range range;
     struct replica_operation *operation;
     int status;
     const struct tiers_record *record; /* Borrowed */
     const struct replica_operation *reply;
+    const struct password_answer *password;
 
     unsigned waits, losses;
     enum etcd_error error;
@@ -52,6 +62,7 @@ struct call {
     size_t n_answers;
     struct etcd_lease_answer lease;
     struct election *election;
+    struct etcd_auth *auth;
 
     /* For the functions that work on it */
     struct fetch fetch;
@@ -59,11 +70,14 @@ struct call {
     struct txn txn;
     const struct etcd_txn *txn_request;
     const struct etcd_range *range_request;
+    struct span span; /* Of that */
     uint64_t compact_revision;
+    const char *password_hash;
+    enum step (*lease_permitted)(struct call *call);
+    bool *foreign; /* For each lease of a list: the caller does not see it */
 };
 
-void etcd_call_open(struct call *call, struct tiers *tiers, const struct replica *replica,
-                    size_t value_bytes_max, uint32_t ttl_ms_min);
+void etcd_call_open(struct call *call, struct loop *loop, const struct caller *caller);
 void etcd_call_close(struct call *call);
 /* The last step. */
 enum step etcd_call_fail(struct call *call, enum etcd_error error);
@@ -73,6 +87,9 @@ enum step etcd_call_again(struct call *call, enum step (*resume)(struct call *ca
 /* After call->fetch.lost: a revision that the client has named is compacted. A read of the present begins
  * `again`, a few times. */
 enum step etcd_call_lost(struct call *call, enum step (*again)(struct call *call));
+/* Goes on with `then` if the caller may write or lock all keys that this node knows of the lease. */
+enum step etcd_call_lease_permit(struct call *call, uint64_t id,
+                                 enum step (*then)(struct call *call));
 enum etcd_error etcd_call_error_of_replica(int status);
 enum etcd_error etcd_call_error_of_tiers(int status);
 /* The revision that this node has applied. */

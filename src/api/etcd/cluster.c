@@ -49,7 +49,12 @@ static struct steps *steps_of(const struct call *call)
 
 void cluster_members(const struct call *call, struct replica_status *ret_status)
 {
-    replica_status(steps_of(call)->loop->server->options.replica, ret_status);
+    replica_status(call->replica, ret_status);
+}
+
+const char *cluster_scheme(const struct call *call, enum tls_side side)
+{
+    return tls_mode(call->loop->server->options.tls, side) == TLS_REQUIRED ? "https://" : "http://";
 }
 
 static const struct replica_member *member_of(const struct replica_status *status, uint64_t id)

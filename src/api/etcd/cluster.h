@@ -4,6 +4,7 @@
 #define TIERKV_API_ETCD_CLUSTER_H
 
 #include "api/etcd/steps.h"
+#include "security/tls/tls.h"
 
 /* Clients choose the paths and forms of their requests by the version: three plain numbers. Kubernetes asks
  * watches for their progress only from 3.5.13 on. */
@@ -20,6 +21,8 @@ struct cluster_state {
 void cluster_state(struct loop *loop, struct cluster_state *ret_state);
 /* The members, for the answer to one of the calls below. */
 void cluster_members(const struct call *call, struct replica_status *ret_status);
+/* What their URLs begin with: "https://" if this node requires TLS, else "http://". */
+const char *cluster_scheme(const struct call *call, enum tls_side side);
 bool cluster_is_learner(const struct cluster_state *state);
 /* Why there is no hash of that revision, for the code 11; NULL: there is one. 0 is the present. */
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision);

@@ -3,13 +3,16 @@
 
 #include "api/etcd/call.h"
 #include "api/etcd/kvs.h"
+#include "api/etcd/permit.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Of the lease that a candidate gets if it names none. */
 #define TTL_DEFAULT_S 60
+#define SUFFIX_BYTES  sizeof("/-ffffffffffffffff")
 
 /* The name with something behind it. False: out of memory. */
 static bool name_join(struct call *call, const char *suffix, struct etcd_bytes *ret_key)
@@ -29,14 +32,76 @@ static bool name_join(struct call *call, const char *suffix, struct etcd_bytes *
     return true;
 }
 
+/* ---- Rights ---- */
+
+/* The lease that a candidate's key names. 0: it is no such key. */
+static int64_t key_lease(struct etcd_bytes key)
+{
+    char suffix[SUFFIX_BYTES] = "", *end;
+    size_t at = key.n;
+
+    while (at > 0 && key.at[at - 1] != '/') {
+        at--;
+    }
+    if (at == 0 || key.n - at >= sizeof(suffix)) {
+        return 0;
+    }
+    memcpy(suffix, key.at + at, key.n - at);
+    const uint64_t lease = strtoull(suffix, &end, 16);
+    return end == suffix + (key.n - at) ? (int64_t)lease : 0;
+}
+
+/* The right lock is for the keys of candidates. Any other key needs the right write. */
+static bool key_permit(struct call *call)
+{
+    const struct election *election = call->election;
+    const struct scope scope = scope_key(election->key.at, election->key.n);
+    const int64_t lease = key_lease(election->key);
+    const bool puts = election->verb != ELECTION_UNLOCK && election->verb != ELECTION_RESIGN;
+
+    return permit(call, RIGHT_LOCK, scope) &&
+           ((lease != 0 && (!puts || lease == election->lease)) ||
+            permit(call, RIGHT_WRITE, scope));
+}
+
+static unsigned rights_to_wait(const struct election *election)
+{
+    return election->verb == ELECTION_OBSERVE ? RIGHT_WATCH : RIGHT_LOCK;
+}
+
+/* Only who asks for the leader gets a value. */
+static bool candidates_permit(struct call *call)
+{
+    const struct election *election = call->election;
+    const bool shows = election->verb == ELECTION_LEADER || election->verb == ELECTION_OBSERVE;
+
+    return (!shows || permit_span(call, RIGHT_READ, &election->candidates)) &&
+           (election->verb == ELECTION_LEADER ||
+            permit_span(call, rights_to_wait(election), &election->candidates));
+}
+
+/* ---- The caller's key ---- */
+
 /* Puts or deletes the key. Except for an unlock, it must have been created at election->revision. */
 static enum step key_write(struct call *call, enum etcd_op_type type,
                            enum step (*then)(struct call *call))
 {
     struct election *election = call->election;
+    size_t n = 0;
 
-    election->compare = (struct etcd_compare){
-        .target = ETCD_COMPARE_CREATE, .key = election->key, .number = election->revision};
+    if (!key_permit(call)) {
+        return STEP_DONE;
+    }
+    if (election->verb != ELECTION_UNLOCK) {
+        election->compares[n++] = (struct etcd_compare){
+            .target = ETCD_COMPARE_CREATE, .key = election->key, .number = election->revision};
+    }
+    if ((type != ETCD_PUT || election->revision != 0) && /* The right lock changes no other key */
+        !caller_has(call->loop, call->caller, RIGHT_WRITE,
+                    scope_key(election->key.at, election->key.n))) {
+        election->compares[n++] = (struct etcd_compare){
+            .target = ETCD_COMPARE_LEASE, .key = election->key, .number = key_lease(election->key)};
+    }
     election->op.type = type;
     if (type == ETCD_PUT) {
         election->op.put = (struct etcd_put){
@@ -44,9 +109,8 @@ static enum step key_write(struct call *call, enum etcd_op_type type,
     } else {
         election->op.delete_range = (struct etcd_delete_range){.key = election->key};
     }
-    election->txn = (struct etcd_txn){.compares = &election->compare,
-                                      .n_compares = election->verb != ELECTION_UNLOCK,
-                                      .success = {&election->op, 1}};
+    election->txn = (struct etcd_txn){
+        .compares = election->compares, .n_compares = n, .success = {&election->op, 1}};
     etcd_call_txn(call, &election->txn);
     call->then = then;
     return STEP_AGAIN;
@@ -104,6 +168,7 @@ static enum step candidate_watch(struct call *call, const struct etcd_kv *candid
         return etcd_call_fail(call, ETCD_BUSY);
     }
     call->watched = span;
+    call->watched_rights = rights_to_wait(call->election);
     call->resume = candidates_changed;
     return STEP_WATCH;
 }
@@ -144,6 +209,11 @@ static enum step turn_wait(struct call *call, const struct etcd_kvs *kvs)
         return entered ? etcd_call_fail(call, ETCD_SESSION_EXPIRED)
                        : key_write(call, ETCD_PUT, candidates_read);
     }
+    if (own->lease != (uint64_t)election->lease && /* It is no candidate's */
+        !permit(call, RIGHT_WRITE, scope_key(own->key.at, own->key.n))) {
+        call->abandoned.n = 0;
+        return STEP_DONE;
+    }
     election->revision = (int64_t)own->create_revision;
     if (!entered && election->verb == ELECTION_CAMPAIGN &&
         bytes_compare(own->value, election->value) != 0) {
@@ -164,6 +234,9 @@ static enum step candidates_fetched(struct call *call)
 {
     enum election_verb verb = call->election->verb;
 
+    if (!candidates_permit(call)) {
+        return STEP_DONE;
+    }
     if (call->fetch.lost) {
         return call->fetch.at != 0 ? candidates_read(call) : etcd_call_lost(call, candidates_read);
     }
@@ -177,16 +250,12 @@ static enum step candidates_fetched(struct call *call)
 static enum step keys_name(struct call *call)
 {
     struct election *election = call->election;
-    struct etcd_bytes from, to;
-    char suffix[sizeof("/-ffffffffffffffff")];
+    char suffix[SUFFIX_BYTES];
 
     election->lease = election->lease != 0 ? election->lease : (int64_t)call->lease.id;
     snprintf(suffix, sizeof(suffix), "/%s%" PRIx64, election->lease < 0 ? "-" : "",
              election->lease < 0 ? -(uint64_t)election->lease : (uint64_t)election->lease);
-    bool named = name_join(call, suffix, &election->key) && name_join(call, "/", &from) &&
-                 name_join(call, "0", &to) && /* The byte after the slash */
-                 span_make(&call->arena, from, to, &election->candidates);
-    if (!named || election->key.n > TIERS_KEY_BYTES_MAX) {
+    if (!name_join(call, suffix, &election->key) || election->key.n > TIERS_KEY_BYTES_MAX) {
         return etcd_call_fail(call, ETCD_TOO_LARGE);
     }
     return candidates_read(call);
@@ -194,17 +263,28 @@ static enum step keys_name(struct call *call)
 
 static enum step election_begin(struct call *call)
 {
-    const struct election *election = call->election;
+    struct election *election = call->election;
     enum election_verb verb = election->verb;
+    struct etcd_bytes from, to;
 
     if ((verb == ELECTION_PROCLAIM || verb == ELECTION_RESIGN) && election->key.n == 0) {
         return etcd_call_fail(call, ETCD_NO_LEADER_KEY);
+    }
+    if (verb == ELECTION_UNLOCK && election->key.n == 0) {
+        return etcd_call_fail(call, ETCD_EMPTY_KEY);
     }
     if (verb == ELECTION_PROCLAIM) {
         return key_write(call, ETCD_PUT, proclaimed);
     }
     if (verb == ELECTION_RESIGN || verb == ELECTION_UNLOCK) {
         return key_write(call, ETCD_DELETE_RANGE, NULL);
+    }
+    if (!name_join(call, "/", &from) || !name_join(call, "0", &to) || /* The byte after the slash */
+        !span_make(&call->arena, from, to, &election->candidates)) {
+        return etcd_call_fail(call, ETCD_TOO_LARGE);
+    }
+    if (!candidates_permit(call)) {
+        return STEP_DONE;
     }
     if ((verb == ELECTION_LOCK || verb == ELECTION_CAMPAIGN) && election->lease == 0) {
         etcd_call_lease_grant(call, TTL_DEFAULT_S, 0);

@@ -27,7 +27,7 @@ struct election {
     } verb;
     bool entered; /* The candidate's key was put or found */
     struct span candidates;
-    struct etcd_compare compare;
+    struct etcd_compare compares[2];
     struct etcd_op op;
     struct etcd_txn txn;
 };

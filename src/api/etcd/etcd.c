@@ -2,9 +2,12 @@
 #include "api/etcd/etcd.h"
 
 #include "api/etcd/cluster.h"
+#include "api/etcd/json_auth.h"
 #include "api/etcd/json_cluster.h"
 #include "api/etcd/json_election.h"
 #include "api/etcd/json_read.h"
+#include "api/etcd/permit.h"
+#include "api/etcd/rights.h"
 #include "api/etcd/run.h"
 #include "api/etcd/sockets.h"
 #include "api/etcd/watch.h"
@@ -189,14 +192,17 @@ static const struct route {
     {"maintenance/hashkv", NULL, json_hash_kv},
     {"maintenance/defragment", NULL, json_nothing},
     {"maintenance/transfer-leadership", &json_move_leader, NULL},
-    {"auth/*", NULL, json_auth},
     {"lock/lock", &json_lock, NULL},
     {"lock/unlock", &json_unlock, NULL},
     {"election/campaign", &json_campaign, NULL},
     {"election/proclaim", &json_proclaim, NULL},
     {"election/resign", &json_resign, NULL},
     {"election/leader", &json_leader, NULL},
+#define X(verb, method, path, rights) {"auth/" path, &json_auth_types[verb], NULL},
+    AUTH_CALLS(X)
+#undef X
     /* All others of these groups. */
+    {"auth/*", NULL, json_unimplemented},
     {"cluster/*", NULL, json_unimplemented},
     {"maintenance/*", NULL, json_unimplemented},
     {"election/*", NULL, json_unimplemented},
@@ -210,23 +216,15 @@ static bool route_fits(const struct route *route, const char *path, size_t lengt
                                      : h2o_memis(path, length, route->path, n);
 }
 
-/* The length of /v3/ or one of its older names; 0: the path begins otherwise. */
-static size_t prefix_length(const char *path, size_t length)
+const char *etcd_route_path(size_t number)
 {
-    static const char *const prefixes[] = {"/v3/", "/v3beta/", "/v3alpha/"};
-
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
-        size_t n = strlen(prefixes[i]);
-        if (length >= n && memcmp(path, prefixes[i], n) == 0) {
-            return n;
-        }
-    }
-    return 0;
+    return number < sizeof(routes) / sizeof(routes[0]) ? routes[number].path : NULL;
 }
 
 bool etcd_has_path(const char *path, size_t length)
 {
-    return prefix_length(path, length) > 0 || h2o_memis(path, length, H2O_STRLIT("/version")) ||
+    return etcd_prefix_length(path, length) > 0 ||
+           h2o_memis(path, length, H2O_STRLIT("/version")) ||
            h2o_memis(path, length, H2O_STRLIT("/health"));
 }
 
@@ -244,6 +242,11 @@ static void answer_text(h2o_req_t *req, struct loop *loop, int status, const cha
     answer_plain(req, loop, status, "text/plain; charset=utf-8", text);
 }
 
+void etcd_unknown(h2o_req_t *req, struct loop *loop)
+{
+    answer_text(req, loop, 404, "Not Found\n");
+}
+
 static void health_answer(h2o_req_t *req, struct loop *loop)
 {
     loop_view_renew(loop);
@@ -256,7 +259,7 @@ static void health_answer(h2o_req_t *req, struct loop *loop)
 
 void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    size_t prefix = prefix_length(path, length);
+    size_t prefix = etcd_prefix_length(path, length);
     bool is_get = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET")) ||
                   h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 
@@ -288,7 +291,7 @@ void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t l
         }
         return;
     }
-    answer_text(req, loop, 404, "Not Found\n");
+    etcd_unknown(req, loop);
 }
 
 /* ---- Errors of the server itself ---- */
@@ -310,6 +313,8 @@ bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char
         {"no_space", ETCD_NO_SPACE},
         {"too_large", ETCD_TOO_LARGE},
         {"too_many_watches", ETCD_BUSY},
+        {"forbidden", ETCD_DENIED},
+        {"too_many_logins", ETCD_LOGINS_SLOWED},
     };
     size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
     bool stream = length > 6 && memcmp(req->path.base + length - 6, "/watch", 6) == 0;
@@ -317,10 +322,13 @@ bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char
     if (!etcd_has_path(req->path.base, length)) {
         return false;
     }
+    if (strcmp(code, "unauthenticated") == 0) {
+        run_answer_refusal(req, loop, permit_error(loop, caller_of(req), VERDICT_UNKNOWN), stream);
+        return true;
+    }
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         if (strcmp(code, known[i].code) == 0) {
-            run_answer_error(req, loop, etcd_error_code(known[i].error),
-                             etcd_error_text(known[i].error), stream);
+            run_answer_refusal(req, loop, known[i].error, stream);
             return true;
         }
     }

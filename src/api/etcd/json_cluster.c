@@ -1,7 +1,6 @@
 /* See json_cluster.h. */
 #include "api/etcd/json_cluster.h"
 
-#include "api/etcd/auth.h"
 #include "api/etcd/cluster.h"
 #include "api/etcd/json_read.h"
 #include "http/respond.h"
@@ -18,14 +17,17 @@ static void fail(h2o_req_t *req, struct loop *loop, enum etcd_error error)
     run_answer_error(req, loop, etcd_error_code(error), etcd_error_text(error), false);
 }
 
-static void member_write(struct text *text, const struct replica_member *member)
+static void member_write(struct text *text, const struct call *call,
+                         const struct replica_member *member)
 {
     json_write_object_begin(text, "ID", member->raft_id);
     text_add_string(text, ",\"name\":\"");
     text_add_string(text, member->name);
-    text_add_string(text, "\",\"peerURLs\":[\"http://");
+    text_add_string(text, "\",\"peerURLs\":[\"");
+    text_add_string(text, cluster_scheme(call, TLS_PEERS));
     text_add_string(text, member->raft_address);
-    text_add_string(text, "\"],\"clientURLs\":[\"http://");
+    text_add_string(text, "\"],\"clientURLs\":[\"");
+    text_add_string(text, cluster_scheme(call, TLS_CLIENTS));
     text_add_string(text,
                     member->etcd_address[0] != '\0' ? member->etcd_address : member->http_address);
     text_add_string(text, "\"]");
@@ -40,7 +42,7 @@ static void members_write(struct text *text, const struct call *call)
     cluster_members(call, &status);
     for (size_t i = 0; i < status.n_members; i++) {
         text_add_string(text, i == 0 ? ",\"members\":[" : ",");
-        member_write(text, &status.members[i]);
+        member_write(text, call, &status.members[i]);
     }
     text_add_string(text, status.n_members > 0 ? "]" : "");
 }
@@ -189,41 +191,6 @@ void json_hash_kv(h2o_req_t *req, struct loop *loop)
 void json_nothing(h2o_req_t *req, struct loop *loop)
 {
     respond_json(req, loop, 200, "{}", 2);
-}
-
-static void header_answer(h2o_req_t *req, struct loop *loop)
-{
-    struct cluster_state state;
-    struct text text = {0};
-
-    cluster_state(loop, &state);
-    json_write_header(&text, &state.header);
-    object_send(req, loop, &text);
-}
-
-#define AUTH_ANSWER(name, path, code, text) {"/auth/" path, text, code},
-
-void json_auth(h2o_req_t *req, struct loop *loop)
-{
-    static const struct {
-        const char *path, *text;
-        int code;
-    } answers[] = {AUTH_CALLS(AUTH_ANSWER)};
-    const size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
-
-    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
-        const size_t n = strlen(answers[i].path);
-        if (length < n || memcmp(req->path.base + length - n, answers[i].path, n) != 0) {
-            continue;
-        }
-        if (answers[i].code == 0) {
-            header_answer(req, loop);
-        } else {
-            run_answer_error(req, loop, answers[i].code, answers[i].text, false);
-        }
-        return;
-    }
-    json_unimplemented(req, loop);
 }
 
 void json_unimplemented(h2o_req_t *req, struct loop *loop)

@@ -1,4 +1,4 @@
-/* The cluster, its maintenance and its users in the JSON of etcd's gateway. Runs on the loop's thread. */
+/* The cluster and its maintenance in the JSON of etcd's gateway. Runs on the loop's thread. */
 #ifndef TIERKV_API_ETCD_JSON_CLUSTER_H
 #define TIERKV_API_ETCD_JSON_CLUSTER_H
 
@@ -14,8 +14,6 @@ void json_hash(h2o_req_t *req, struct loop *loop);
 void json_hash_kv(h2o_req_t *req, struct loop *loop);
 /* For requests that have nothing to do here. */
 void json_nothing(h2o_req_t *req, struct loop *loop);
-/* All paths below auth/: see auth.h. */
-void json_auth(h2o_req_t *req, struct loop *loop);
 /* For what etcd has and TierKV has not. */
 void json_unimplemented(h2o_req_t *req, struct loop *loop);
 

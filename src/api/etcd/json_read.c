@@ -49,7 +49,10 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
     }
     body = json_loadb(text, n, JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY, &error);
     if (body == NULL) {
-        json_fault(reader, "invalid JSON: %s", error.text);
+        const char *quote = strstr(error.text, " near '"); /* It may be a password */
+        json_fault(reader, "invalid JSON at byte %d: %.*s", error.position,
+                   (int)(quote != NULL ? (size_t)(quote - error.text) : strlen(error.text)),
+                   error.text);
         return NULL;
     }
     *ret_used = (size_t)error.position;
@@ -163,9 +166,27 @@ struct etcd_bytes json_read_bytes(struct json_reader *reader, const json_t *obje
     return bytes;
 }
 
-/* Takes a name or its number. */
-static int enum_read(struct json_reader *reader, const json_t *object, const char *member,
-                     const char *const *names, int n)
+struct etcd_bytes json_read_text(struct json_reader *reader, const json_t *object, const char *name)
+{
+    const json_t *value = json_member(object, name);
+
+    if (value != NULL && !json_is_string(value)) {
+        json_fault(reader,
+                   "json: cannot unmarshal the value of \"%s\" into Go value of type string", name);
+    }
+    if (json_string_length(value) == 0) {
+        return (struct etcd_bytes){0};
+    }
+    const char *text =
+        arena_copy(reader->arena, json_string_value(value), json_string_length(value));
+    if (text == NULL) {
+        json_fault(reader, "out of memory");
+    }
+    return (struct etcd_bytes){text, text != NULL ? json_string_length(value) : 0};
+}
+
+int json_read_enum(struct json_reader *reader, const json_t *object, const char *member,
+                   const char *const *names, int n)
 {
     const json_t *value = json_member(object, member);
 
@@ -187,7 +208,7 @@ static int enum_read(struct json_reader *reader, const json_t *object, const cha
 }
 
 #define ENUM_READ(reader, object, member, names)                                                   \
-    enum_read(reader, object, member, names, (int)(sizeof(names) / sizeof((names)[0])))
+    json_read_enum(reader, object, member, names, (int)(sizeof(names) / sizeof((names)[0])))
 
 /* ---- Requests ---- */
 

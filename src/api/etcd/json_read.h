@@ -26,6 +26,11 @@ int64_t json_read_number(struct json_reader *reader, const json_t *object, const
 bool json_read_flag(struct json_reader *reader, const json_t *object, const char *name);
 struct etcd_bytes json_read_bytes(struct json_reader *reader, const json_t *object,
                                   const char *name);
+struct etcd_bytes json_read_text(struct json_reader *reader, const json_t *object,
+                                 const char *name);
+/* Takes one of the n names, or its number. */
+int json_read_enum(struct json_reader *reader, const json_t *object, const char *member,
+                   const char *const *names, int n);
 
 void json_read_range(struct json_reader *reader, const json_t *object,
                      struct etcd_range *ret_range);

@@ -1,10 +1,12 @@
 /* Leases: see call.h. The leader measures their time, so that it answers what is asked about them. */
 #include "api/etcd/call.h"
+
+#include "api/etcd/permit.h"
+#include "naming/item.h"
 #include "watch/ranges.h"
 
-#include "naming/item.h"
-
 #include <endian.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
@@ -32,6 +34,12 @@ static enum step submit(struct call *call, struct replica_operation *operation,
     return STEP_SUBMIT;
 }
 
+/* The timer of a service's check has no keys, and its id can be guessed. */
+static bool id_permit(struct call *call, uint64_t id)
+{
+    return !naming_is_timer(id) || permit(call, RIGHT_ADMIN, (struct scope){0});
+}
+
 /* ---- Grant and revoke ---- */
 
 static enum step written(struct call *call, enum step (*again)(struct call *call))
@@ -56,6 +64,9 @@ static enum step grant(struct call *call)
     const int64_t least =
         call->ttl_ms_min > TTL_MIN * 1000 ? (call->ttl_ms_min + 999) / 1000 : TTL_MIN;
 
+    if (!id_permit(call, lease->id)) {
+        return STEP_DONE;
+    }
     if (lease->ttl > TTL_MAX) {
         return etcd_call_fail(call, ETCD_LEASE_TTL_TOO_LARGE);
     }
@@ -74,23 +85,37 @@ void etcd_call_lease_grant(struct call *call, int64_t ttl, int64_t id)
     call->resume = grant;
 }
 
-static enum step revoke(struct call *call);
+static enum step revoke_send(struct call *call);
 
 static enum step revoked(struct call *call)
 {
-    return written(call, revoke);
+    return written(call, revoke_send);
 }
 
-static enum step revoke(struct call *call)
+static enum step revoke_send(struct call *call)
 {
-    return call->lease.id == 0 ? etcd_call_fail(call, ETCD_LEASE_NOT_FOUND)
-                               : submit(call, replica_lease_end_new(call->lease.id), revoked);
+    return submit(call, replica_lease_end_new(call->lease.id), revoked);
+}
+
+static enum step revoke_confirmed(struct call *call)
+{
+    return call->status == 0 ? etcd_call_lease_permit(call, call->lease.id, revoke_send)
+                             : fail_or(call, STEP_DONE);
+}
+
+static enum step revoke_begin(struct call *call)
+{
+    if (call->lease.id == 0) {
+        return etcd_call_fail(call, ETCD_LEASE_NOT_FOUND);
+    }
+    call->resume = revoke_confirmed;
+    return permit_is_admin(call) ? revoke_send(call) : STEP_CONFIRM;
 }
 
 void etcd_call_lease_revoke(struct call *call, int64_t id)
 {
     call->lease.id = (uint64_t)id;
-    call->resume = revoke;
+    call->resume = revoke_begin;
 }
 
 /* ---- Rows of this node's state ---- */
@@ -117,8 +142,11 @@ static enum step rows_ask(struct call *call, const void *prefix, size_t n,
     return STEP_READ;
 }
 
+/* After the last page it goes on with `then`; NULL: the call is done. `take` returns false if there is no
+ * room, or after a refusal of permit(). */
 static enum step rows_take(struct call *call,
-                           bool (*take)(struct call *call, const struct tiers_row *row))
+                           bool (*take)(struct call *call, const struct tiers_row *row),
+                           enum step (*then)(struct call *call))
 {
     struct tiers_range *range = &call->range;
     struct etcd_bytes next;
@@ -128,12 +156,13 @@ static enum step rows_take(struct call *call,
     }
     for (size_t i = 0; i < range->n; i++) {
         if (!take(call, &range->rows[i])) {
-            return etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
+            return call->error != ETCD_OK ? STEP_DONE : etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
         }
     }
     call->revision = range->position.revision;
     if (!range->more) {
-        return STEP_DONE;
+        call->resume = then;
+        return then != NULL ? STEP_AGAIN : STEP_DONE;
     }
     const struct tiers_row *last = &range->rows[range->n - 1];
     if (!span_behind(&call->work, (struct etcd_bytes){last->key, last->key_len}, &next)) {
@@ -142,6 +171,35 @@ static enum step rows_take(struct call *call,
     range->from = next.at;
     range->from_len = next.n;
     return STEP_READ;
+}
+
+/* The value of each row is a key. */
+static enum step keys_ask(struct call *call, uint64_t id, enum step (*taken)(struct call *call))
+{
+    unsigned char prefix[REPLICA_LEASE_KEY_BYTES];
+
+    replica_lease_key(id, prefix);
+    prefix[0] = ROW_LEASE_KEY;
+    return rows_ask(call, prefix, sizeof(prefix), taken);
+}
+
+/* ---- Who may use a lease ---- */
+
+static bool key_permit(struct call *call, const struct tiers_row *row)
+{
+    return permit(call, RIGHTS_ON_LEASES, scope_key(row->value, row->value_len));
+}
+
+static enum step keys_permit(struct call *call)
+{
+    return rows_take(call, key_permit, call->lease_permitted);
+}
+
+enum step etcd_call_lease_permit(struct call *call, uint64_t id,
+                                 enum step (*then)(struct call *call))
+{
+    call->lease_permitted = then;
+    return id_permit(call, id) ? keys_ask(call, id, keys_permit) : STEP_DONE;
 }
 
 /* ---- Questions ---- */
@@ -172,8 +230,13 @@ static enum step renewed(struct call *call)
     return fail_or(call, STEP_DONE);
 }
 
+/* A stream of renewals may outlast the right that it had at its beginning. */
 static enum step renew(struct call *call)
 {
+    if (!permit(call, RIGHTS_ON_LEASES, (struct scope){.shape = SCOPE_SOME}) ||
+        !id_permit(call, call->lease.id)) {
+        return STEP_DONE;
+    }
     return submit(call, replica_lease_new(REPLICA_LEASE_RENEW, call->lease.id), renewed);
 }
 
@@ -183,9 +246,11 @@ void etcd_call_lease_keep_alive(struct call *call, int64_t id)
     call->resume = renew;
 }
 
-/* The row's value is the key. */
 static bool key_take(struct call *call, const struct tiers_row *row)
 {
+    if (!permit(call, RIGHT_READ, scope_key(row->value, row->value_len))) {
+        return false;
+    }
     struct etcd_lease_answer *lease = &call->lease;
     const struct etcd_bytes key = {arena_copy(&call->work, row->value, row->value_len),
                                    row->value_len};
@@ -202,17 +267,13 @@ static bool key_take(struct call *call, const struct tiers_row *row)
 
 static enum step keys_taken(struct call *call)
 {
-    return rows_take(call, key_take);
+    return rows_take(call, key_take, NULL);
 }
 
 /* The leader names only the first keys. So this node reads them itself. */
 static enum step keys_confirmed(struct call *call)
 {
-    unsigned char prefix[REPLICA_LEASE_KEY_BYTES];
-
-    replica_lease_key(call->lease.id, prefix);
-    prefix[0] = ROW_LEASE_KEY;
-    return fail_or(call, rows_ask(call, prefix, sizeof(prefix), keys_taken));
+    return fail_or(call, keys_ask(call, call->lease.id, keys_taken));
 }
 
 static enum step told(struct call *call)
@@ -236,7 +297,9 @@ static enum step told(struct call *call)
 
 static enum step ask(struct call *call)
 {
-    return submit(call, replica_lease_new(REPLICA_LEASE_GET, call->lease.id), told);
+    return id_permit(call, call->lease.id)
+               ? submit(call, replica_lease_new(REPLICA_LEASE_GET, call->lease.id), told)
+               : STEP_DONE;
 }
 
 void etcd_call_lease_time_to_live(struct call *call, int64_t id, bool keys)
@@ -247,29 +310,89 @@ void etcd_call_lease_time_to_live(struct call *call, int64_t id, bool keys)
 
 /* ---- All leases ---- */
 
+/* Of a row of either kind. */
+static uint64_t row_id(const struct tiers_row *row)
+{
+    uint64_t id;
+
+    memcpy(&id, (const char *)row->key + 1, sizeof(id));
+    return be64toh(id);
+}
+
+static int ids_compare(const void *left, const void *right)
+{
+    const uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
+
+    return (a > b) - (a < b);
+}
+
+/* Marks a lease that has a key on which the caller has no right. */
+static bool foreign_mark(struct call *call, const struct tiers_row *row)
+{
+    const struct etcd_lease_answer *lease = &call->lease;
+    const uint64_t id = row->key_len > REPLICA_LEASE_KEY_BYTES ? row_id(row) : 0;
+    const uint64_t *found = bsearch(&id, lease->leases, lease->n_leases, sizeof(id), ids_compare);
+
+    if (found != NULL && !caller_has(call->loop, call->caller, RIGHT_READ | RIGHTS_ON_LEASES,
+                                     scope_key(row->value, row->value_len))) {
+        call->foreign[found - lease->leases] = true;
+    }
+    return true;
+}
+
+static enum step foreign_drop(struct call *call)
+{
+    struct etcd_lease_answer *lease = &call->lease;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < lease->n_leases; i++) {
+        if (!call->foreign[i]) {
+            lease->leases[kept++] = lease->leases[i];
+        }
+    }
+    lease->n_leases = kept;
+    return STEP_DONE;
+}
+
+static enum step foreign_taken(struct call *call)
+{
+    return rows_take(call, foreign_mark, foreign_drop);
+}
+
+static enum step foreign_find(struct call *call)
+{
+    static const char prefix[] = {ROW_LEASE_KEY};
+
+    if (call->lease.n_leases == 0 || permit_is_admin(call)) {
+        return STEP_DONE;
+    }
+    call->foreign = arena_take_zeros(&call->work, call->lease.n_leases, sizeof(*call->foreign));
+    return call->foreign != NULL ? rows_ask(call, prefix, sizeof(prefix), foreign_taken)
+                                 : etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
+}
+
 static bool lease_take(struct call *call, const struct tiers_row *row)
 {
     struct etcd_lease_answer *lease = &call->lease;
     void *items = lease->leases;
-    uint64_t id;
 
     if (row->key_len != REPLICA_LEASE_KEY_BYTES) {
         return true;
     }
-    if (!arena_reserve(&call->work, &items, lease->n_leases, &lease->leases_capacity, sizeof(id))) {
+    if (!arena_reserve(&call->work, &items, lease->n_leases, &lease->leases_capacity,
+                       sizeof(uint64_t))) {
         return false;
     }
     lease->leases = items;
-    memcpy(&id, (const char *)row->key + 1, sizeof(id));
-    if (!naming_is_timer(be64toh(id))) {
-        lease->leases[lease->n_leases++] = be64toh(id);
+    if (!naming_is_timer(row_id(row))) {
+        lease->leases[lease->n_leases++] = row_id(row);
     }
     return true;
 }
 
 static enum step leases_taken(struct call *call)
 {
-    return rows_take(call, lease_take);
+    return rows_take(call, lease_take, foreign_find);
 }
 
 static enum step leases_confirmed(struct call *call)

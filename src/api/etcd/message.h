@@ -39,6 +39,34 @@
     X(ETCD_NONE_ELECTED, 2, "election: no leader")                                                 \
     X(ETCD_NO_LEADER_KEY, 2, "\"leader\" field must be provided")                                  \
     X(ETCD_SESSION_EXPIRED, 2, "mutex: session is expired")                                        \
+    X(ETCD_NO_IDENTITY, 3, "etcdserver: user name is empty")                                       \
+    X(ETCD_INVALID_TOKEN, 16, "etcdserver: invalid auth token")                                    \
+    X(ETCD_NO_ADMIN_YET, 16,                                                                       \
+      "etcdserver: this cluster has no administrator yet: add one on a node's own machine, or "    \
+      "with the certificate of root")                                                              \
+    X(ETCD_DENIED, 7, "etcdserver: permission denied")                                             \
+    X(ETCD_AUTH_FAILED, 3, "etcdserver: authentication failed, invalid user ID or password")       \
+    X(ETCD_LOGINS_SLOWED, 8,                                                                       \
+      "etcdserver: too many wrong passwords came from this address: wait, and try again")          \
+    X(ETCD_AUTH_NOT_ENABLED, 9, "etcdserver: authentication is not enabled")                       \
+    X(ETCD_NO_ROOT_USER, 9, "etcdserver: root user does not exist")                                \
+    X(ETCD_NO_ROOT_ROLE, 9, "etcdserver: root user does not have root role")                       \
+    X(ETCD_USER_EXISTS, 9, "etcdserver: user name already exists")                                 \
+    X(ETCD_NO_USER, 9, "etcdserver: user name not found")                                          \
+    X(ETCD_ROLE_EXISTS, 9, "etcdserver: role name already exists")                                 \
+    X(ETCD_NO_ROLE, 9, "etcdserver: role name not found")                                          \
+    X(ETCD_EMPTY_USER, 3, "etcdserver: user name is empty")                                        \
+    X(ETCD_EMPTY_ROLE, 3, "etcdserver: role name is empty")                                        \
+    X(ETCD_ROLE_NOT_HELD, 9, "etcdserver: role is not granted to the user")                        \
+    X(ETCD_NO_PERMISSION_GIVEN, 3, "etcdserver: permission not given")                             \
+    X(ETCD_PERMISSION_NOT_HELD, 9, "etcdserver: permission is not granted to the role")            \
+    X(ETCD_INVALID_AUTH_CHANGE, 3, "etcdserver: invalid auth management")                          \
+    X(ETCD_INVALID_NAME, 3,                                                                        \
+      "etcdserver: a name has at most 128 bytes of UTF-8, and no control characters")              \
+    X(ETCD_LONG_PASSWORD, 3, "etcdserver: a password has at most 1024 bytes")                      \
+    X(ETCD_TOO_MANY_GRANTS, 9,                                                                     \
+      "etcdserver: the limits are 4096 users, 1024 roles, 32 roles of a user, and 256 "            \
+      "permissions of a role")                                                                     \
     X(ETCD_NO_LEADER, 14, "etcdserver: no leader")                                                 \
     X(ETCD_TIMEOUT, 14, "etcdserver: request timed out")                                           \
     X(ETCD_STOPPED, 14, "etcdserver: server stopped")                                              \
@@ -140,6 +168,59 @@ struct etcd_op {
         struct etcd_delete_range delete_range;
         struct etcd_txn txn;
     };
+};
+
+/* ---- Users and roles ---- */
+
+/* X(identifier, method of gRPC, path of JSON, the rights of its row: see rights.h) */
+#define AUTH_CALLS(X)                                                                              \
+    X(AUTH_AUTHENTICATE, "Authenticate", "authenticate", RIGHTS_PUBLIC)                            \
+    X(AUTH_STATUS, "AuthStatus", "status", RIGHTS_ANY)                                             \
+    X(AUTH_ENABLE, "AuthEnable", "enable", RIGHT_ADMIN)                                            \
+    X(AUTH_DISABLE, "AuthDisable", "disable", RIGHT_ADMIN)                                         \
+    X(AUTH_USER_LIST, "UserList", "user/list", RIGHT_ADMIN)                                        \
+    X(AUTH_USER_GET, "UserGet", "user/get", RIGHT_SELF)                                            \
+    X(AUTH_USER_ADD, "UserAdd", "user/add", RIGHT_ADMIN)                                           \
+    X(AUTH_USER_DELETE, "UserDelete", "user/delete", RIGHT_ADMIN)                                  \
+    X(AUTH_USER_PASSWORD, "UserChangePassword", "user/changepw", RIGHT_ADMIN)                      \
+    X(AUTH_USER_GRANT, "UserGrantRole", "user/grant", RIGHT_ADMIN)                                 \
+    X(AUTH_USER_REVOKE, "UserRevokeRole", "user/revoke", RIGHT_ADMIN)                              \
+    X(AUTH_ROLE_LIST, "RoleList", "role/list", RIGHT_ADMIN)                                        \
+    X(AUTH_ROLE_GET, "RoleGet", "role/get", RIGHT_SELF)                                            \
+    X(AUTH_ROLE_ADD, "RoleAdd", "role/add", RIGHT_ADMIN)                                           \
+    X(AUTH_ROLE_DELETE, "RoleDelete", "role/delete", RIGHT_ADMIN)                                  \
+    X(AUTH_ROLE_GRANT, "RoleGrantPermission", "role/grant", RIGHT_ADMIN)                           \
+    X(AUTH_ROLE_REVOKE, "RoleRevokePermission", "role/revoke", RIGHT_ADMIN)
+
+enum etcd_auth_verb {
+#define X(verb, method, path, rights) verb,
+    AUTH_CALLS(X)
+#undef X
+        AUTH_VERBS_N
+};
+
+enum etcd_permission_type { ETCD_READ, ETCD_WRITE, ETCD_READ_WRITE };
+
+struct etcd_permission {
+    enum etcd_permission_type type;
+    struct etcd_bytes key, range_end;
+};
+
+/* A request of the Auth service, and its answer. */
+struct etcd_auth {
+    enum etcd_auth_verb verb;
+    struct etcd_bytes name; /* Of the user or the role */
+    struct etcd_bytes password, role;
+    bool no_password, has_permission;
+    struct etcd_permission permission;
+
+    bool enabled;
+    uint64_t version;
+    struct etcd_bytes token;
+    struct etcd_bytes *names; /* Of users or roles */
+    size_t n_names;
+    struct etcd_permission *permissions;
+    size_t n_permissions;
 };
 
 /* ---- Answers ---- */

@@ -311,3 +311,55 @@ void proto_read_txn(struct proto_reader *reader, struct etcd_bytes message,
         }
     }
 }
+
+/* ---- Users and roles ---- */
+
+static void permission_read(struct proto_reader *reader, struct etcd_bytes message,
+                            struct etcd_permission *permission)
+{
+    struct proto_field field;
+
+    while (proto_next(&message, &field)) {
+        if (field.tag == PROTO_NUMBER(1) && field.value > ETCD_READ_WRITE) {
+            proto_fault(reader, etcd_error_code(ETCD_INVALID_AUTH_CHANGE),
+                        etcd_error_text(ETCD_INVALID_AUTH_CHANGE));
+        } else if (field.tag == PROTO_NUMBER(1)) {
+            permission->type = (enum etcd_permission_type)field.value;
+        } else if (field.tag == PROTO_BYTES(2)) {
+            permission->key = field.bytes;
+        } else if (field.tag == PROTO_BYTES(3)) {
+            permission->range_end = field.bytes;
+        }
+    }
+    proto_read_end(reader, message);
+}
+
+void proto_read_auth(struct proto_reader *reader, struct etcd_bytes message, struct etcd_auth *auth)
+{
+    const enum etcd_auth_verb verb = auth->verb;
+    struct proto_field field;
+    int64_t no_password = 0;
+
+    while (proto_next(&message, &field)) {
+        const bool is_second = field.tag == PROTO_BYTES(2), is_third = field.tag == PROTO_BYTES(3);
+        if (field.tag == PROTO_BYTES(1)) {
+            auth->name = field.bytes;
+        } else if (is_second && (verb == AUTH_AUTHENTICATE || verb == AUTH_USER_ADD ||
+                                 verb == AUTH_USER_PASSWORD)) {
+            auth->password = field.bytes;
+        } else if (is_second && (verb == AUTH_USER_GRANT || verb == AUTH_USER_REVOKE)) {
+            auth->role = field.bytes;
+        } else if (is_second && verb == AUTH_ROLE_GRANT) {
+            auth->has_permission = true;
+            permission_read(reader, field.bytes, &auth->permission);
+        } else if (is_second && verb == AUTH_ROLE_REVOKE) {
+            auth->permission.key = field.bytes;
+        } else if (is_third && verb == AUTH_ROLE_REVOKE) {
+            auth->permission.range_end = field.bytes;
+        } else if (is_third && verb == AUTH_USER_ADD) {
+            proto_read_numbers(reader, field.bytes, &no_password, 1);
+        }
+    }
+    auth->no_password = no_password != 0;
+    proto_read_end(reader, message);
+}

@@ -23,6 +23,9 @@ void proto_read_delete_range(struct proto_reader *reader, struct etcd_bytes mess
                              struct etcd_delete_range *ret_delete_range);
 void proto_read_txn(struct proto_reader *reader, struct etcd_bytes message,
                     struct etcd_txn *ret_txn);
+/* Fills in the request of auth->verb. The rest of `auth` is zeros. */
+void proto_read_auth(struct proto_reader *reader, struct etcd_bytes message,
+                     struct etcd_auth *auth);
 /* For messages that have only numbers: those of the fields from 1 on. */
 void proto_read_numbers(struct proto_reader *reader, struct etcd_bytes message,
                         int64_t *ret_numbers, size_t n);

@@ -127,3 +127,21 @@ void proto_write_leases(struct text *text, const struct etcd_lease_answer *lease
         proto_end(text, status);
     }
 }
+
+/* An answer has only one of these. */
+void proto_write_auth(struct text *text, const struct etcd_auth *auth)
+{
+    proto_put_number(text, 2, auth->enabled);
+    proto_put_number(text, 3, auth->version);
+    proto_put_bytes(text, 2, auth->token);
+    for (size_t i = 0; i < auth->n_names; i++) {
+        proto_put_bytes(text, 2, auth->names[i]);
+    }
+    for (size_t i = 0; i < auth->n_permissions; i++) {
+        const size_t begin = proto_begin(text, 2);
+        proto_put_number(text, 1, auth->permissions[i].type);
+        proto_put_bytes(text, 2, auth->permissions[i].key);
+        proto_put_bytes(text, 3, auth->permissions[i].range_end);
+        proto_end(text, begin);
+    }
+}

@@ -18,6 +18,7 @@ void proto_write_txn(struct text *text, bool succeeded, const struct etcd_op_ans
                      size_t n);
 void proto_write_lease(struct text *text, const struct etcd_lease_answer *lease);
 void proto_write_leases(struct text *text, const struct etcd_lease_answer *lease);
+void proto_write_auth(struct text *text, const struct etcd_auth *auth);
 
 /* About how many bytes proto_write_kvs() writes in all. Not less */
 size_t proto_kvs_bytes(const struct etcd_kvs *kvs);

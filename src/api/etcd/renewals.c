@@ -90,6 +90,7 @@ static void renewal_begin(struct renewals *renewals, int64_t id)
     renewal->renewals = renewals;
     h2o_linklist_insert(&renewals->running, &renewal->link);
     renewals->n_running++;
+    request->caller = renewals->caller;
     steps_open(&renewal->steps, request, renewed);
     etcd_call_lease_keep_alive(&renewal->steps.call, id);
     steps_run(&renewal->steps);
@@ -153,9 +154,10 @@ void renewals_finish(struct renewals *renewals)
     renewals_go_on(renewals);
 }
 
-void renewals_open(struct renewals *renewals, struct loop *loop, const struct renewals_form *form)
+void renewals_open(struct renewals *renewals, struct loop *loop, const struct caller *caller,
+                   const struct renewals_form *form)
 {
-    *renewals = (struct renewals){.form = form, .loop = loop};
+    *renewals = (struct renewals){.form = form, .loop = loop, .caller = caller};
     h2o_linklist_init_anchor(&renewals->running);
 }
 

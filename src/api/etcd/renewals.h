@@ -24,6 +24,7 @@ struct renewals_form {
 struct renewals {
     const struct renewals_form *form;
     struct loop *loop;
+    const struct caller *caller;
     h2o_linklist_t running;
     size_t n_running;
     struct text waiting; /* Ids */
@@ -31,7 +32,9 @@ struct renewals {
     bool going, finished, ended;
 };
 
-void renewals_open(struct renewals *renewals, struct loop *loop, const struct renewals_form *form);
+/* Borrows the caller. */
+void renewals_open(struct renewals *renewals, struct loop *loop, const struct caller *caller,
+                   const struct renewals_form *form);
 void renewals_close(struct renewals *renewals);
 void renewals_add(struct renewals *renewals, int64_t id);
 /* The client sends no more. */

@@ -1,8 +1,152 @@
-/* See rights.h. */
+/* See rights.h. The most frequent calls come first. */
 #include "api/etcd/rights.h"
 
-static const struct route_right rows[] = {
-    ROUTE_RIGHT(NULL, "*", RIGHT_ADMIN, GRANT_KEYS),
+#include "api/etcd/etcd.h"
+#include "api/etcd/permit.h"
+#include "http/websocket.h"
+
+#include <string.h>
+
+#define RIGHTS_TO_SEE_LEASES (RIGHT_READ | RIGHTS_ON_LEASES)
+
+#define SERVER   "/etcdserverpb."
+#define ELECTION "/v3electionpb.Election/"
+
+/* X(method of gRPC, path of JSON, rights). Clients ask for the members before they log in. */
+#define CALLS(X)                                                                                   \
+    X(SERVER "KV/Range", "kv/range", RIGHT_READ)                                                   \
+    X(SERVER "KV/Put", "kv/put", RIGHT_WRITE)                                                      \
+    X(SERVER "KV/Txn", "kv/txn", RIGHT_READ | RIGHT_WRITE)                                         \
+    X(SERVER "KV/DeleteRange", "kv/deleterange", RIGHT_WRITE)                                      \
+    X(SERVER "KV/Compact", "kv/compaction", RIGHT_ADMIN)                                           \
+    X(SERVER "Watch/Watch", "watch", RIGHT_WATCH)                                                  \
+    X(SERVER "Lease/LeaseKeepAlive", "lease/keepalive", RIGHTS_ON_LEASES)                          \
+    X(SERVER "Lease/LeaseGrant", "lease/grant", RIGHTS_ON_LEASES)                                  \
+    X(SERVER "Lease/LeaseRevoke", "lease/revoke", RIGHTS_ON_LEASES)                                \
+    X(SERVER "Lease/LeaseTimeToLive", "lease/timetolive", RIGHTS_TO_SEE_LEASES)                    \
+    X(SERVER "Lease/LeaseLeases", "lease/leases", RIGHTS_TO_SEE_LEASES)                            \
+    X("/v3lockpb.Lock/Lock", "lock/lock", RIGHT_LOCK)                                              \
+    X("/v3lockpb.Lock/Unlock", "lock/unlock", RIGHT_LOCK)                                          \
+    X(ELECTION "Campaign", "election/campaign", RIGHT_LOCK)                                        \
+    X(ELECTION "Proclaim", "election/proclaim", RIGHT_LOCK)                                        \
+    X(ELECTION "Resign", "election/resign", RIGHT_LOCK)                                            \
+    X(ELECTION "Leader", "election/leader", RIGHT_READ)                                            \
+    X(SERVER "Cluster/MemberList", "cluster/member/list", RIGHTS_PUBLIC)                           \
+    X(SERVER "Cluster/MemberRemove", "cluster/member/remove", RIGHT_ADMIN)                         \
+    X(SERVER "Cluster/MemberPromote", "cluster/member/promote", RIGHT_ADMIN)                       \
+    X(SERVER "Maintenance/Status", "maintenance/status", RIGHTS_ANY)                               \
+    X(SERVER "Maintenance/Alarm", "maintenance/alarm", RIGHTS_ANY)                                 \
+    X(SERVER "Maintenance/Hash", "maintenance/hash", RIGHT_ADMIN)                                  \
+    X(SERVER "Maintenance/HashKV", "maintenance/hashkv", RIGHT_ADMIN)                              \
+    X(SERVER "Maintenance/Defragment", "maintenance/defragment", RIGHT_ADMIN)                      \
+    X(SERVER "Maintenance/MoveLeader", "maintenance/transfer-leadership", RIGHT_ADMIN)
+
+#define ROW(path, rights)                         ROUTE_RIGHT(NULL, path, rights, GRANT_KEYS)
+#define JSON_ROW(method, path, rights)            ROW(path, rights),
+#define JSON_AUTH_ROW(verb, method, path, rights) ROW("auth/" path, rights),
+#define RPC_ROW(method, path, rights)             ROW(method, rights),
+#define RPC_AUTH_ROW(verb, method, path, rights)  ROW(SERVER "Auth/" method, rights),
+
+/* clang-format off */
+static const struct route_right json_rows[] = {
+    CALLS(JSON_ROW)
+    AUTH_CALLS(JSON_AUTH_ROW)
+    ROW("kv/lease/revoke", RIGHTS_ON_LEASES),
+    ROW("kv/lease/timetolive", RIGHTS_TO_SEE_LEASES),
+    ROW("kv/lease/leases", RIGHTS_TO_SEE_LEASES),
+    ROW("/version", RIGHTS_PUBLIC),
+    ROW("/health", RIGHTS_PUBLIC),
+    /* These reach only the answer "unimplemented". */
+    ROW("auth/*", RIGHT_ADMIN),
+    ROW("cluster/*", RIGHT_ADMIN),
+    ROW("maintenance/*", RIGHT_ADMIN),
+    ROW("election/*", RIGHT_WATCH),
 };
 
-const struct route_rights etcd_rights = {.rows = rows, .n = sizeof(rows) / sizeof(rows[0])};
+static const struct route_right rpc_rows[] = {
+    CALLS(RPC_ROW)
+    AUTH_CALLS(RPC_AUTH_ROW)
+    ROW(ELECTION "Observe", RIGHT_WATCH),
+    ROW(SERVER "Cluster/MemberAdd", RIGHT_ADMIN),
+    ROW(SERVER "Cluster/MemberUpdate", RIGHT_ADMIN),
+    ROW(SERVER "Maintenance/Snapshot", RIGHT_ADMIN),
+    ROW(SERVER "Maintenance/Downgrade", RIGHT_ADMIN),
+    ROW("/grpc.health.v1.Health/Check", RIGHTS_PUBLIC),
+};
+/* clang-format on */
+
+size_t etcd_prefix_length(const char *path, size_t length)
+{
+    static const char *const prefixes[] = {"/v3/", "/v3beta/", "/v3alpha/"};
+
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
+        size_t n = strlen(prefixes[i]);
+        if (length >= n && memcmp(path, prefixes[i], n) == 0) {
+            return n;
+        }
+    }
+    return 0;
+}
+
+/* ---- Tokens ---- */
+
+static h2o_iovec_t field_of(const h2o_req_t *req, const char *name)
+{
+    const ssize_t at = h2o_find_header_by_str(&req->headers, name, strlen(name), -1);
+
+    return at >= 0 ? req->headers.entries[at].value : h2o_iovec_init("", 0);
+}
+
+/* Takes the next item out of a list, without its blanks. */
+static h2o_iovec_t item_take(h2o_iovec_t *list, char separator)
+{
+    const char *end = memchr(list->base, separator, list->len);
+    const size_t n = end != NULL ? (size_t)(end - list->base) : list->len;
+    const h2o_iovec_t item = h2o_str_stripws(list->base, n);
+    const size_t taken = n + (end != NULL);
+
+    *list = h2o_iovec_init(list->base + taken, list->len - taken);
+    return item;
+}
+
+/* A browser cannot set Authorization for a WebSocket. It offers the subprotocols "Bearer" and the token, or has
+ * the cookie "token". */
+static h2o_iovec_t socket_token(const h2o_req_t *req)
+{
+    static const char name[] = "token=";
+    h2o_iovec_t offers = field_of(req, "sec-websocket-protocol"), cookies = field_of(req, "cookie");
+    const h2o_iovec_t first = item_take(&offers, ',');
+
+    if (h2o_memis(first.base, first.len, H2O_STRLIT("Bearer"))) {
+        return item_take(&offers, ',');
+    }
+    while (cookies.len > 0 && field_of(req, "authorization").len == 0) {
+        const h2o_iovec_t cookie = item_take(&cookies, ';');
+        if (cookie.len >= strlen(name) && memcmp(cookie.base, name, strlen(name)) == 0) {
+            return h2o_iovec_init(cookie.base + strlen(name), cookie.len - strlen(name));
+        }
+    }
+    return (h2o_iovec_t){0};
+}
+
+static h2o_iovec_t token_find(h2o_req_t *req)
+{
+    const h2o_iovec_t token = field_of(req, "grpc-metadata-token");
+
+    return token.len == 0 && websocket_is_wanted(req) ? socket_token(req) : token;
+}
+
+h2o_iovec_t etcd_token_of(h2o_req_t *req)
+{
+    const h2o_iovec_t token = token_find(req);
+
+    return token.len > 0 ? token : gate_bearer_read(field_of(req, "authorization"));
+}
+
+const struct route_rights etcd_rights = {.rows = json_rows,
+                                         .n = sizeof(json_rows) / sizeof(json_rows[0]),
+                                         .prefix_length = etcd_prefix_length,
+                                         .token_find = token_find,
+                                         .unknown = etcd_unknown};
+const struct route_rights etcd_rpc_rights = {.rows = rpc_rows,
+                                             .n = sizeof(rpc_rows) / sizeof(rpc_rows[0])};

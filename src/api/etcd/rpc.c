@@ -3,6 +3,8 @@
  * Failures: the server itself gives up a request that waits too long, or for which there is no room: refused(). */
 #include "api/etcd/rpc.h"
 
+#include "api/etcd/permit.h"
+#include "api/etcd/rights.h"
 #include "api/etcd/rpc_private.h"
 #include "http/buffers.h"
 
@@ -13,24 +15,34 @@
 
 /* ---- Methods ---- */
 
+static const struct {
+    const struct rpc_method *methods;
+    const size_t *n;
+} groups[] = {
+    {rpc_kv_methods, &rpc_kv_n},
+    {rpc_watch_methods, &rpc_watch_n},
+    {rpc_lease_methods, &rpc_lease_n},
+    {rpc_cluster_methods, &rpc_cluster_n},
+    {rpc_maintenance_methods, &rpc_maintenance_n},
+    {rpc_election_methods, &rpc_election_n},
+    {rpc_auth_methods, &rpc_auth_n},
+    {rpc_health_methods, &rpc_health_n},
+};
+
+const char *etcd_rpc_path(size_t number)
+{
+    for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); number -= *groups[i++].n) {
+        if (number < *groups[i].n) {
+            return groups[i].methods[number].method.path;
+        }
+    }
+    return NULL;
+}
+
 static const struct grpc_method *find(const char *path, size_t length)
 {
-    const struct {
-        const struct rpc_method *methods;
-        size_t n;
-    } groups[] = {
-        {rpc_kv_methods, rpc_kv_n},
-        {rpc_watch_methods, rpc_watch_n},
-        {rpc_lease_methods, rpc_lease_n},
-        {rpc_cluster_methods, rpc_cluster_n},
-        {rpc_maintenance_methods, rpc_maintenance_n},
-        {rpc_election_methods, rpc_election_n},
-        {rpc_auth_methods, rpc_auth_n},
-        {rpc_health_methods, rpc_health_n},
-    };
-
     for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
-        for (size_t k = 0; k < groups[i].n; k++) {
+        for (size_t k = 0; k < *groups[i].n; k++) {
             const struct rpc_method *method = &groups[i].methods[k];
             if (method->path_length == length && memcmp(method->method.path, path, length) == 0) {
                 return &method->method;
@@ -40,7 +52,24 @@ static const struct grpc_method *find(const char *path, size_t length)
     return NULL;
 }
 
-const struct grpc_api etcd_rpc = {.find = find};
+static void admit(struct grpc_call *call)
+{
+    const struct rpc_method *method = (const struct rpc_method *)call->method;
+    const h2o_iovec_t post = h2o_iovec_init(H2O_STRLIT("POST"));
+    const h2o_iovec_t path = h2o_iovec_init(method->method.path, method->path_length);
+    const struct route_right *row = gate_row(&etcd_rpc_rights, post, path.base, path.len);
+
+    if (row == NULL) {
+        grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method");
+        return;
+    }
+    const enum verdict verdict = gate_check(call->loop, &call->caller, row, post, path);
+    if (verdict != VERDICT_ALLOWED) {
+        rpc_fail(call, permit_error(call->loop, &call->caller, verdict));
+    }
+}
+
+const struct grpc_api etcd_rpc = {.find = find, .admit = admit};
 
 /* ---- Answers ---- */
 
@@ -52,16 +81,9 @@ void rpc_fail(struct grpc_call *call, enum etcd_error error)
 void rpc_fixed(struct grpc_call *call, const void *bytes, size_t n)
 {
     const struct rpc_method *method = (const struct rpc_method *)call->method;
-    struct tiers_position position;
 
     (void)bytes;
     (void)n;
-    if (method->code == 0) {
-        tiers_position_applied(call->loop->server->options.tiers, &position);
-        const struct etcd_header header = steps_header(call->loop, position.revision);
-        proto_write_header(grpc_message_begin(call), &header);
-        grpc_message_end(call);
-    }
     grpc_end(call, method->code, method->text);
 }
 
@@ -171,6 +193,7 @@ void rpc_message(struct grpc_call *call, const void *bytes, size_t n)
         rpc_fail(call, etcd_call_error_of_replica(status));
         return;
     }
+    request->caller = &call->caller;
     steps_open(&rpc->steps, request, done);
     rpc->call = call;
     rpc->type = &((const struct rpc_method *)call->method)->type;

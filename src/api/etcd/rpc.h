@@ -6,4 +6,7 @@
 
 extern const struct grpc_api etcd_rpc;
 
+/* The paths of all methods, from 0 on. NULL: there are no more. */
+const char *etcd_rpc_path(size_t number);
+
 #endif

@@ -1,8 +1,28 @@
-/* etcdserverpb.Auth over gRPC: see rpc_private.h. */
+/* etcdserverpb.Auth over gRPC: see rpc_private.h and auth.h. */
 #include "api/etcd/auth.h"
 #include "api/etcd/rpc_private.h"
 
-#define METHOD(name, path, code, text) RPC_FIXED("/etcdserverpb.Auth/" name, code, text),
+/* The methods stand in the order of the verbs. */
+static void request_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+{
+    const struct rpc *rpc = H2O_STRUCT_FROM_MEMBER(struct rpc, steps.call, call);
+    struct etcd_auth *auth = rpc_room(reader, sizeof(*auth));
+
+    if (auth != NULL) {
+        auth->verb =
+            (enum etcd_auth_verb)((const struct rpc_method *)rpc->call->method - rpc_auth_methods);
+        proto_read_auth(reader, message, auth);
+        etcd_call_auth(call, auth);
+    }
+}
+
+static void answer_write(struct text *text, const struct call *call)
+{
+    proto_write_auth(text, call->auth);
+}
+
+#define METHOD(verb, method, path, rights)                                                         \
+    [verb] = RPC_CALL("/etcdserverpb.Auth/" method, request_begin, answer_write, false),
 
 const struct rpc_method rpc_auth_methods[] = {AUTH_CALLS(METHOD)};
 const size_t rpc_auth_n = sizeof(rpc_auth_methods) / sizeof(rpc_auth_methods[0]);

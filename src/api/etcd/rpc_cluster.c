@@ -4,12 +4,11 @@
 
 #include <stdio.h>
 
-/* http://ADDRESS */
-static void url_write(struct text *text, unsigned field, const char *address)
+static void url_write(struct text *text, unsigned field, const char *scheme, const char *address)
 {
-    char url[sizeof("http://") + sizeof(((struct replica_member *)0)->http_address)];
+    char url[sizeof("https://") + sizeof(((struct replica_member *)0)->http_address)];
 
-    snprintf(url, sizeof(url), "http://%s", address);
+    snprintf(url, sizeof(url), "%s%s", scheme, address);
     proto_put_string(text, field, url);
 }
 
@@ -23,9 +22,9 @@ static void members_write(struct text *text, const struct call *call)
         size_t begin = proto_begin(text, 2);
         proto_put_number(text, 1, member->raft_id);
         proto_put_string(text, 2, member->name);
-        url_write(text, 3, member->raft_address);
+        url_write(text, 3, cluster_scheme(call, TLS_PEERS), member->raft_address);
         if (member->etcd_address[0] != '\0') { /* Its other port does not speak gRPC */
-            url_write(text, 4, member->etcd_address);
+            url_write(text, 4, cluster_scheme(call, TLS_CLIENTS), member->etcd_address);
         }
         proto_put_number(text, 5, member->role != REPLICA_MEMBER_VOTER);
         proto_end(text, begin);

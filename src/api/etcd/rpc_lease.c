@@ -85,7 +85,7 @@ static struct renewals *renewals_of(struct grpc_call *call)
 
     if (own->call == NULL) {
         own->call = call;
-        renewals_open(&own->renewals, call->loop, &form);
+        renewals_open(&own->renewals, call->loop, &call->caller, &form);
     }
     return &own->renewals;
 }

@@ -22,7 +22,7 @@ struct rpc_method {
     struct grpc_method method; /* First */
     size_t path_length;
     struct rpc_type type;
-    int code; /* Of an answer that is always the same; 0: a header */
+    int code; /* Of a refusal that is always the same */
     const char *text;
 };
 
@@ -47,7 +47,7 @@ struct rpc_method {
         .path_length = sizeof(path_) - 1                                                           \
     }
 
-/* The answer is always the same. */
+/* It is always refused. */
 #define RPC_FIXED(path_, code_, text_)                                                             \
     {                                                                                              \
         .method = {.path = (path_), .unary = true, .message = rpc_fixed},                          \

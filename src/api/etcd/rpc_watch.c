@@ -45,7 +45,7 @@ static bool answer_send(struct watches *watches, const struct etcd_watch_answer 
     return true;
 }
 
-/* Clients try again only after this code. */
+/* Clients try again only after this code. The Go client logs in before each new stream. */
 static void stream_end(struct stream *stream, const char *reason)
 {
     grpc_end(stream->call, GRPC_UNAVAILABLE, reason);
@@ -95,7 +95,8 @@ static void stream_open(struct stream *stream, struct grpc_call *call)
 
     stream->call = call;
     stream->began_ms = clock_now_ms();
-    watches_open(&stream->watches, call->loop, &form);
+    watches_open(&stream->watches, call->loop, &call->caller, &form);
+    stream->watches.login_until_ms = call->login_until_ms;
     waiting_client_begin(call->loop, &stream->client, &type, UINT64_MAX);
 }
 

@@ -38,24 +38,37 @@ static void text_free(void *pointer)
     free(((struct text *)pointer)->bytes);
 }
 
-void run_answer_error(h2o_req_t *req, struct loop *loop, int code, const char *message, bool stream)
+static void error_send(h2o_req_t *req, struct loop *loop, int status, int code, const char *message,
+                       bool stream)
 {
     struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_free);
 
     *text = (struct text){0};
     json_write_error(text, code, message, stream);
-    respond_begin(req, loop, json_http_status(code));
+    respond_begin(req, loop, status);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
     respond_body(req, text->bytes, text->failed ? 0 : text->n, false);
+}
+
+void run_answer_error(h2o_req_t *req, struct loop *loop, int code, const char *message, bool stream)
+{
+    error_send(req, loop, json_http_status(code), code, message, stream);
+}
+
+void run_answer_refusal(h2o_req_t *req, struct loop *loop, enum etcd_error error, bool stream)
+{
+    const int code = etcd_error_code(error);
+
+    error_send(req, loop, error == ETCD_NO_IDENTITY ? 401 : json_http_status(code), code,
+               etcd_error_text(error), stream);
 }
 
 static void fail(struct run *run, enum etcd_error error)
 {
     struct loop *loop = run->steps.loop;
 
-    run_answer_error(request_take(run->steps.request), loop, etcd_error_code(error),
-                     etcd_error_text(error), run->type->stream);
+    run_answer_refusal(request_take(run->steps.request), loop, error, run->type->stream);
 }
 
 /* Without a length: clients of a stream expect chunks. */

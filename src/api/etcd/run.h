@@ -24,6 +24,8 @@ struct run_type {
 /* Answers the request, now or later. */
 void run_request(h2o_req_t *req, struct loop *loop, const struct run_type *type);
 
+/* Without an identity the status is 401, whatever the code. */
+void run_answer_refusal(h2o_req_t *req, struct loop *loop, enum etcd_error error, bool stream);
 void run_answer_error(h2o_req_t *req, struct loop *loop, int code, const char *message,
                       bool stream);
 

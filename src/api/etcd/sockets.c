@@ -5,10 +5,18 @@
 
 #include "api/etcd/json_write.h"
 #include "api/etcd/renewals.h"
+#include "api/etcd/rights.h"
 #include "api/etcd/watch_json.h"
 #include "http/websocket.h"
+#include "security/token.h"
 
 #include <stdlib.h>
+
+/* Who has asked for a stream. */
+struct opener {
+    struct caller caller;
+    uint64_t login_until_ms;
+};
 
 /* It uses either its watches or its renewals. */
 struct stream {
@@ -16,6 +24,7 @@ struct stream {
     struct renewals renewals;
     struct waiting_client client;
     struct websocket *socket;
+    struct opener opener;
     bool ended;
 };
 
@@ -142,6 +151,27 @@ static bool client_end(struct waiting_client *client, enum waiter_end end)
     return true;
 }
 
+/* The request of the handshake is gone when its WebSocket opens. libh2o frees it just before, in the same
+ * call. So the request leaves its opener here. */
+static _Thread_local struct opener left_opener;
+
+static void opener_leave(void *opener)
+{
+    left_opener = *(const struct opener *)opener;
+}
+
+static void opener_keep(h2o_req_t *req, struct loop *loop)
+{
+    struct opener *opener = h2o_mem_alloc_shared(&req->pool, sizeof(*opener), opener_leave);
+    const h2o_iovec_t token = etcd_token_of(req);
+
+    opener->caller = *caller_of(req);
+    opener->login_until_ms = token.len > 0
+                                 ? token_identify(loop_grants(loop), token.base, token.len, 0,
+                                                  &(struct client_identity){0})
+                                 : UINT64_MAX;
+}
+
 static void stream_opened(void *own, struct websocket *socket, struct loop *loop)
 {
     static const struct watches_form watches = {&watch_json_events, watch_has_room, watch_send,
@@ -151,8 +181,11 @@ static void stream_opened(void *own, struct websocket *socket, struct loop *loop
     struct stream *stream = own;
 
     stream->socket = socket;
-    watches_open(&stream->watches, loop, &watches);
-    renewals_open(&stream->renewals, loop, &renewals);
+    stream->opener = left_opener;
+    left_opener = (struct opener){0};
+    watches_open(&stream->watches, loop, &stream->opener.caller, &watches);
+    stream->watches.login_until_ms = stream->opener.login_until_ms;
+    renewals_open(&stream->renewals, loop, &stream->opener.caller, &renewals);
     waiting_client_begin(loop, &stream->client, &client, UINT64_MAX);
 }
 
@@ -185,6 +218,7 @@ bool etcd_socket_accept(h2o_req_t *req, struct loop *loop, const char *path, siz
         (!watches && !h2o_memis(path, length, H2O_STRLIT("lease/keepalive")))) {
         return false;
     }
+    opener_keep(req, loop);
     websocket_accept(req, loop, watches ? &watch : &renewal);
     return true;
 }

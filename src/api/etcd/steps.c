@@ -6,13 +6,12 @@
  * waits too long. The request is then answered, and its caller closes the steps. */
 #include "api/etcd/steps.h"
 
+#include "api/etcd/permit.h"
+#include "http/passwords.h"
+
 void steps_open(struct steps *steps, struct request *request, void (*done)(struct steps *steps))
 {
-    const struct http_server_options *options = &request->loop->server->options;
-    const uint32_t ttl_ms_min = options->leaderless_ms_max / 2; /* 1.5 election timeouts */
-
-    etcd_call_open(&steps->call, options->tiers, options->replica, options->max_value_bytes,
-                   ttl_ms_min);
+    etcd_call_open(&steps->call, request->loop, request->caller);
     steps->request = request;
     steps->loop = request->loop;
     steps->done = done;
@@ -27,6 +26,7 @@ static void key_abandon(struct steps *steps)
     steps->call.abandoned.n = 0;
     if (operation != NULL) {
         operation->forward = true;
+        (void)caller_sign(steps->loop, steps->call.caller, operation); /* Else it goes unsigned */
         request_send_off(steps->loop, operation);
     }
 }
@@ -212,6 +212,29 @@ static void wait_over(h2o_timeout_entry_t *entry)
     }
 }
 
+/* ---- Passwords ---- */
+
+static void password_replied(struct request *request, const struct password_answer *answer)
+{
+    struct steps *steps = request->own;
+
+    steps->call.password = answer;
+    steps_run(steps);
+}
+
+static void password_ask(struct steps *steps, enum step step)
+{
+    const struct etcd_auth *auth = steps->call.auth;
+    const h2o_iovec_t password = h2o_iovec_init(auth->password.at, auth->password.n);
+
+    if (step == STEP_PASSWORD_HASH) {
+        password_begin_hash(steps->request, password, password_replied);
+    } else {
+        password_begin_check(steps->request, h2o_iovec_init(auth->name.at, auth->name.n), password,
+                             password_replied);
+    }
+}
+
 /* ---- The loop ---- */
 
 static void client_vanished(struct request *request)
@@ -232,6 +255,9 @@ static enum step step_next(struct steps *steps)
         tiers_record_release(steps->record);
         steps->record = NULL;
     }
+    if (call->abandoned.n > 0 && permit_is_refusal(call->error)) {
+        key_abandon(steps); /* Or it would get the lock without the right */
+    }
     steps->request->vanished = call->abandoned.n > 0 ? client_vanished : NULL;
     if (step != STEP_DONE || call->error != ETCD_OK || call->then == NULL) {
         return step;
@@ -248,7 +274,8 @@ void steps_run(struct steps *steps)
 
     while (goes_on) {
         steps->going = true;
-        switch (step_next(steps)) {
+        const enum step step = step_next(steps);
+        switch (step) {
         case STEP_AGAIN:
             break;
         case STEP_CONFIRM:
@@ -275,6 +302,11 @@ void steps_run(struct steps *steps)
             steps->call.status = steps_watch_begin(steps);
             goes_on = steps->call.status != 0;
             break;
+        case STEP_PASSWORD_CHECK:
+        case STEP_PASSWORD_HASH:
+            steps->going = false;
+            password_ask(steps, step);
+            return; /* The request may have been answered, and be gone */
         case STEP_DONE:
             steps->going = false;
             steps->done(steps);

@@ -23,6 +23,7 @@ struct steps {
     h2o_linklist_t waiting; /* For its turn to read a range */
 };
 
+/* The request has its caller. */
 void steps_open(struct steps *steps, struct request *request, void (*done)(struct steps *steps));
 /* After one of the functions that begin a call: `done` comes now or later. */
 void steps_run(struct steps *steps);

@@ -54,14 +54,21 @@ static void changes_delivered(struct subscriber *subscriber, struct watch_page *
 static void changes_failed(struct subscriber *subscriber, int reason, uint64_t oldest)
 {
     (void)oldest;
-    wake(((struct steps_watch *)subscriber)->steps, reason == HUB_COMPACTED ? 0 : reason, 0);
+    /* A call that wakes checks its rights again, and so finds the words for a refusal. */
+    const bool goes_on =
+        reason == HUB_COMPACTED || reason == SUBSCRIBER_UNKNOWN || reason == SUBSCRIBER_DENIED;
+    wake(((struct steps_watch *)subscriber)->steps, goes_on ? 0 : reason, 0);
 }
 
 /* The request itself notices a client that is gone. */
 static void client_look(struct waiting_client *client, uint64_t now_ms)
 {
-    (void)client;
+    struct steps_watch *watch = H2O_STRUCT_FROM_MEMBER(struct steps_watch, client, client);
+
     (void)now_ms;
+    if (subscriber_check(&watch->subscriber) != 0) {
+        wake(watch->steps, 0, 0);
+    }
 }
 
 static bool client_end(struct waiting_client *client, enum waiter_end end)
@@ -87,8 +94,12 @@ int steps_watch_begin(struct steps *steps)
         return status;
     }
     struct steps_watch *watch = calloc(1, sizeof(*watch));
-    if (watch == NULL ||
-        !subscriber_add(&watch->subscriber, steps->loop, &changes, &keys, steps->call.revision)) {
+    if (watch == NULL) {
+        return REPLICA_NO_MEMORY;
+    }
+    watch->subscriber.caller = steps->call.caller;
+    watch->subscriber.rights = steps->call.watched_rights;
+    if (!subscriber_add(&watch->subscriber, steps->loop, &changes, &keys, steps->call.revision)) {
         free(watch);
         return REPLICA_NO_MEMORY;
     }

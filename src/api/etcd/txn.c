@@ -9,7 +9,9 @@
  * the history tells what others have changed between the reads and the command.
  *
  * A path that writes nothing needs no command. It is read after a read index, and the history shifts all reads
- * to the revision of the latest. Without a history, a command of guards shows that they belong together. */
+ * to the revision of the latest. Without a history, a command of guards shows that they belong together.
+ *
+ * Rights may end meanwhile. So they are checked again before each command, and before an answer from reads. */
 #include "api/etcd/txn.h"
 
 #include "api/etcd/call.h"
@@ -75,6 +77,9 @@ static enum step read_fetched(struct call *call)
 
 static enum step answer_make(struct call *call)
 {
+    if (call->txn.n_reads > 0 && !txn_permit(call)) {
+        return STEP_DONE;
+    }
     if (call->txn.lacks_key) {
         return etcd_call_fail(call, ETCD_KEY_NOT_FOUND);
     }
@@ -198,6 +203,9 @@ static enum step command_replied(struct call *call)
 
 static enum step command_send(struct call *call)
 {
+    if (!txn_permit(call)) {
+        return STEP_DONE;
+    }
     const struct txn *txn = &call->txn;
     enum etcd_error error = txn_command_make(call);
 
@@ -282,6 +290,11 @@ static bool is_serializable(const struct txn *txn)
     return txn->end > txn->ops + 1;
 }
 
+static enum step leases_permit(struct call *call)
+{
+    return txn_leases_permit(call, leases_permit, attempt_begin);
+}
+
 static enum step txn_begin(struct call *call)
 {
     call->txn = (struct txn){.request = {.type = ETCD_TXN, .txn = *call->txn_request}};
@@ -290,7 +303,7 @@ static enum step txn_begin(struct call *call)
         return etcd_call_fail(call, error);
     }
     call->txn.confirmed = is_serializable(&call->txn);
-    return attempt_begin(call);
+    return txn_permit(call) ? leases_permit(call) : STEP_DONE;
 }
 
 void etcd_call_txn(struct call *call, const struct etcd_txn *request)

@@ -54,6 +54,9 @@ struct txn {
     struct txn_compare *compares;
     size_t n_compares;
 
+    uint64_t permitted_version;  /* Of the grants that allow it, plus 1 */
+    const struct txn_op *leased; /* The last put whose lease was checked */
+
     bool confirmed; /* What is read is linearizable, or need not be */
     bool contended; /* A command was refused, and the history can tell what others have changed */
     bool unaided;   /* The history could not tell */
@@ -78,6 +81,13 @@ static inline bool txn_op_writes(const struct txn_op *op)
 
 /* txn_check.c: lays txn->request out in txn->ops and txn->compares. ETCD_OK, or why etcd refuses it. */
 enum etcd_error txn_check(struct call *call);
+
+/* txn_rights.c. Whether the caller has the rights for all compares and operations, also those that do not
+ * run. False: see permit(). */
+bool txn_permit(struct call *call);
+/* Goes on with `then` if the caller may also use the leases of all puts. It comes back by `again`. */
+enum step txn_leases_permit(struct call *call, enum step (*again)(struct call *call),
+                            enum step (*then)(struct call *call));
 
 /* txn_path.c. Both add to txn->reads. False: out of memory. */
 

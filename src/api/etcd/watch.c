@@ -183,14 +183,13 @@ void etcd_watch(h2o_req_t *req, struct loop *loop)
     if (stream == NULL) {
         return;
     }
-    watches_open(&stream->watches, loop, &form);
+    watches_open(&stream->watches, loop, caller_of(req), &form);
     waiter_begin_stream(&stream->waiter, &type);
     requests_read(stream, &reader, &req->entity);
     if (reader.code != 0) {
         run_answer_error(waiter_take(&stream->waiter), loop, reader.code, reader.fault, true);
     } else if (stream->error != ETCD_OK) {
-        run_answer_error(waiter_take(&stream->waiter), loop, etcd_error_code(stream->error),
-                         etcd_error_text(stream->error), true);
+        run_answer_refusal(waiter_take(&stream->waiter), loop, stream->error, true);
     } else {
         stream_begin(stream);
     }

@@ -5,9 +5,10 @@
  *
  * Failures: a watch whose changes are gone is canceled. If they cannot be read, the stream ends, and the
  * client goes on with another one. */
-#include "api/etcd/watches.h"
+#include "api/etcd/watches_private.h"
 
 #include "api/etcd/call.h"
+#include "api/etcd/permit.h"
 #include "api/etcd/span.h"
 #include "api/etcd/watch_events.h"
 #include "base/clock.h"
@@ -19,92 +20,6 @@
 #define RELEASED_MAX       4
 /* Of refused watches whose answers the client has not read */
 #define REFUSED_MAX 1000
-
-struct watch {
-    struct subscriber subscriber; /* First */
-    struct watches *watches;
-    struct watch *next; /* In its bucket */
-    h2o_linklist_t turn;
-    bool listed; /* By its id. Else it is over, but has yet to say so */
-    int64_t id;
-    struct watch_filter filter;
-    uint64_t sent_ms;
-    uint64_t revision;         /* For the header of `created` and `canceled` */
-    uint64_t compact_revision; /* Why it is canceled; or 0 */
-    const char *refused;       /* Why it was not created; or NULL. Then it does not count */
-    bool progress_notify, fragment;
-    bool subscribed;
-    bool tells_created, tells_canceled, tells_progress;
-    bool has_page; /* Which found no room */
-    bool released; /* It reads that page again */
-};
-
-/* ---- Watches by their ids ---- */
-
-static struct watch **bucket_of(const struct watches *watches, int64_t id)
-{
-    uint64_t mixed = (uint64_t)id * 0x9e3779b97f4a7c15;
-    return &watches->buckets[(mixed >> 32) & (watches->n_buckets - 1)];
-}
-
-static struct watch *watch_find(const struct watches *watches, int64_t id)
-{
-    struct watch *watch = *bucket_of(watches, id);
-    while (watch != NULL && watch->id != id) {
-        watch = watch->next;
-    }
-    return watch;
-}
-
-/* Without memory the chains become longer. */
-static void buckets_grow(struct watches *watches)
-{
-    size_t n = 4 * watches->n_buckets;
-    struct watch **old = watches->buckets, **grown = calloc(n, sizeof(*grown));
-    if (grown == NULL) {
-        return;
-    }
-    size_t n_old = watches->n_buckets;
-    watches->buckets = grown;
-    watches->n_buckets = n;
-    for (size_t i = 0; i < n_old; i++) {
-        for (struct watch *watch = old[i], *next; watch != NULL; watch = next) {
-            struct watch **bucket = bucket_of(watches, watch->id);
-            next = watch->next;
-            watch->next = *bucket;
-            *bucket = watch;
-        }
-    }
-    if (old != &watches->bucket) {
-        free(old);
-    }
-}
-
-static void watch_list(struct watches *watches, struct watch *watch)
-{
-    if (watches->n++ >= 2 * watches->n_buckets) {
-        buckets_grow(watches);
-    }
-    struct watch **bucket = bucket_of(watches, watch->id);
-    watch->next = *bucket;
-    *bucket = watch;
-    watch->listed = true;
-}
-
-static void watch_unlist(struct watch *watch)
-{
-    struct watches *watches = watch->watches;
-    struct watch **at = bucket_of(watches, watch->id);
-
-    while (watch->listed && *at != watch) {
-        at = &(*at)->next;
-    }
-    if (watch->listed) {
-        *at = watch->next;
-        watch->listed = false;
-        watches->n--;
-    }
-}
 
 /* ---- Turns ---- */
 
@@ -190,6 +105,7 @@ static bool canceled_tell(struct watch *watch)
                                                  watch->compact_revision == 0 ? watch->revision : 0,
                                              .watch_id = watch->id,
                                              .canceled = true,
+                                             .cancel_reason = watch->denied ? REASON_DENIED : NULL,
                                              .compact_revision = watch->compact_revision};
 
     watch_free(watch);
@@ -265,6 +181,20 @@ void watches_go_on(struct watches *watches)
 
 /* ---- Events ---- */
 
+/* False: the stream has ended. */
+static bool watch_deny(struct watch *watch, int refusal)
+{
+    struct watches *watches = watch->watches;
+
+    if (refusal == SUBSCRIBER_UNKNOWN) {
+        watches->form->fail(watches, permit_error(watches->loop, watches->caller, VERDICT_UNKNOWN));
+        return false;
+    }
+    watch->denied = true;
+    watch_cancel(watch, 0);
+    return true;
+}
+
 /* False: out of memory. */
 static bool fragments_make(struct watch *watch, const struct watch_page *page,
                            const struct watch_event *previous)
@@ -284,12 +214,20 @@ static bool fragments_make(struct watch *watch, const struct watch_page *page,
     return true;
 }
 
+static void failed(struct subscriber *subscriber, int reason, uint64_t oldest);
+
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
                       const struct watch_event *previous)
 {
     struct watch *watch = (struct watch *)subscriber;
     struct watches *watches = watch->watches;
+    const int refusal = watch->filter.prev_kv ? watch_check(watch) : 0;
 
+    if (refusal != 0) {
+        subscriber_refuse(subscriber, page);
+        failed(subscriber, refusal, 0);
+        return;
+    }
     released_end(watch);
     turn_ask(watch);
     if (watches->fragments != NULL || !watches->form->has_room(watches)) {
@@ -322,12 +260,14 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
     struct watch *watch = (struct watch *)subscriber;
     struct watches *watches = watch->watches;
 
-    if (reason != HUB_COMPACTED) {
+    if (reason == HUB_COMPACTED) {
+        watch_cancel(watch, oldest != 0 ? oldest : subscriber_applied(watches->loop));
+        watches_go_on(watches);
+    } else if (reason != SUBSCRIBER_UNKNOWN && reason != SUBSCRIBER_DENIED) {
         watches->form->fail(watches, ETCD_BUSY);
-        return;
+    } else if (watch_deny(watch, reason)) {
+        watches_go_on(watches);
     }
-    watch_cancel(watch, oldest != 0 ? oldest : subscriber_applied(watches->loop));
-    watches_go_on(watches);
 }
 
 /* ---- Requests ---- */
@@ -347,6 +287,8 @@ static struct watch *watch_new(struct watches *watches, const struct etcd_watch_
             .no_puts = create->no_puts,
             .no_deletes = create->no_deletes};
         watch->subscriber.wants_previous = create->prev_kv;
+        watch->subscriber.caller = watches->caller;
+        watch->subscriber.rights = RIGHT_WATCH;
         watch->progress_notify = create->progress_notify;
         watch->fragment = create->fragment;
         watch->tells_created = true;
@@ -363,14 +305,19 @@ static void watch_refuse(struct watches *watches, struct watch *watch, const cha
     turn_ask(watch);
 }
 
+static struct range_keys keys_of(const struct span *span)
+{
+    return (struct range_keys){.from = (const unsigned char *)span->from.at,
+                               .from_len = span->from.n,
+                               .to = (const unsigned char *)span->to.at,
+                               .to_len = span->to.n};
+}
+
 /* False: out of memory. */
 static bool watch_begin(struct watches *watches, struct watch *watch, const struct span *span)
 {
     static const struct subscriber_type type = {delivered, failed};
-    const struct range_keys keys = {.from = (const unsigned char *)span->from.at,
-                                    .from_len = span->from.n,
-                                    .to = (const unsigned char *)span->to.at,
-                                    .to_len = span->to.n};
+    const struct range_keys keys = keys_of(span);
     uint64_t after = UINT64_MAX, present = subscriber_applied(watches->loop);
 
     if (watch->filter.start != 0) { /* It may be yet to come */
@@ -392,8 +339,32 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     return true;
 }
 
+/* Why the watch is not created. NULL: nothing speaks against it. */
+static const char *refusal_find(struct watch *watch, const struct etcd_watch_create *create,
+                                const struct span *span)
+{
+    const struct watches *watches = watch->watches;
+    const struct range_keys keys = keys_of(span);
+
+    if (create->start_revision < 0) {
+        return etcd_error_text(ETCD_COMPACTED);
+    }
+    if (span->empty) {
+        return "mvcc: watcher range is empty";
+    }
+    if (watch->id != 0 && watch_find(watches, watch->id) != NULL) {
+        return "mvcc: duplicate watch ID provided on the WatchStream";
+    }
+    return waiting_has_room(watches->loop) ? watch_refusal(watch, &keys)
+                                           : etcd_error_text(ETCD_BUSY);
+}
+
 void watches_create(struct watches *watches, const struct etcd_watch_create *create)
 {
+    if (watches_identity_has_ended(watches)) {
+        watches->form->fail(watches, ETCD_INVALID_TOKEN);
+        return;
+    }
     static const struct etcd_bytes lowest = {"", 1};
     struct arena arena = {.bytes_max = SIZE_MAX};
     struct watch *watch = watch_new(watches, create);
@@ -401,15 +372,10 @@ void watches_create(struct watches *watches, const struct etcd_watch_create *cre
     bool done =
         watch != NULL && watches->n_refused < REFUSED_MAX &&
         span_make(&arena, create->key.n > 0 ? create->key : lowest, create->range_end, &span);
+    const char *refusal = done ? refusal_find(watch, create, &span) : NULL;
 
-    if (done && create->start_revision < 0) {
-        watch_refuse(watches, watch, etcd_error_text(ETCD_COMPACTED));
-    } else if (done && span.empty) {
-        watch_refuse(watches, watch, "mvcc: watcher range is empty");
-    } else if (done && watch->id != 0 && watch_find(watches, watch->id) != NULL) {
-        watch_refuse(watches, watch, "mvcc: duplicate watch ID provided on the WatchStream");
-    } else if (done && !waiting_has_room(watches->loop)) {
-        watch_refuse(watches, watch, etcd_error_text(ETCD_BUSY));
+    if (refusal != NULL) {
+        watch_refuse(watches, watch, refusal);
     } else {
         done = done && watch_begin(watches, watch, &span);
     }
@@ -432,84 +398,7 @@ void watches_cancel(struct watches *watches, int64_t id)
     }
 }
 
-/* ---- Progress ---- */
-
-/* A client that heard of this revision would resume the watch before its start. */
-static bool starts_later(const struct watch *watch, uint64_t revision)
-{
-    return watch->filter.start > revision + 1;
-}
-
-static bool any_starts_later(const struct watches *watches, uint64_t revision)
-{
-    for (size_t i = 0; i < watches->n_buckets; i++) {
-        for (const struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
-            if (starts_later(watch, revision)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-/* Whether the client has got everything up to that revision. It may have got more. */
-static bool has_caught_up(struct watches *watches, uint64_t *revision)
-{
-    uint64_t least = UINT64_MAX;
-
-    if (watches->lagging != NULL &&
-        !subscriber_has_seen(&watches->lagging->subscriber, *revision)) {
-        return false;
-    }
-    for (size_t i = 0; i < watches->n_buckets; i++) {
-        for (const struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
-            uint64_t seen = subscriber_revision(&watch->subscriber);
-            least = seen < least ? seen : least;
-            if (!subscriber_has_seen(&watch->subscriber, *revision)) {
-                watches->lagging = watch;
-                return false;
-            }
-        }
-    }
-    *revision = least != UINT64_MAX && least > *revision ? least : *revision;
-    return true;
-}
-
-static bool progress_look(void *owner, uint64_t revision)
-{
-    struct watches *watches = owner;
-    bool asks_again = watches->asks_again;
-
-    if (revision == 0) {
-        watches->catch_up = NULL;
-        watches->asks_again = true; /* In watches_look() */
-        return true;
-    }
-    if (!watches->form->has_room(watches) || watches->fragments != NULL ||
-        !h2o_linklist_is_empty(&watches->turns) || !has_caught_up(watches, &revision)) {
-        return false;
-    }
-    watches->catch_up = NULL;
-    watches->asks_again = any_starts_later(watches, revision);
-    if (watches->asks_again) {
-        return true;
-    }
-    if (asks_again) {
-        watches_progress(watches);
-    }
-    watches->form->send(watches, &(struct etcd_watch_answer){.revision = revision, .watch_id = -1});
-    return true;
-}
-
-void watches_progress(struct watches *watches)
-{
-    if (watches->catch_up == NULL) {
-        watches->catch_up = catch_up_new(watches->loop, progress_look, watches);
-        watches->asks_again = watches->catch_up == NULL;
-    } else {
-        watches->asks_again = true;
-    }
-}
+/* ---- The stream ---- */
 
 void watches_look(struct watches *watches, uint64_t now)
 {
@@ -519,9 +408,14 @@ void watches_look(struct watches *watches, uint64_t now)
         watches_progress(watches);
     }
     for (size_t i = 0; i < watches->n_buckets; i++) {
-        for (struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
-            if (watch->progress_notify && now >= watch->sent_ms + quiet_ms_max &&
-                !starts_later(watch, subscriber_revision(&watch->subscriber))) {
+        for (struct watch *watch = watches->buckets[i], *next; watch != NULL; watch = next) {
+            const int refusal = watch_check(watch);
+            next = watch->next;
+            if (refusal != 0 && !watch_deny(watch, refusal)) {
+                return;
+            }
+            if (refusal == 0 && watch->progress_notify && now >= watch->sent_ms + quiet_ms_max &&
+                !watch_starts_later(watch, subscriber_revision(&watch->subscriber))) {
                 watch->tells_progress = true;
                 turn_ask(watch);
             }
@@ -530,11 +424,11 @@ void watches_look(struct watches *watches, uint64_t now)
     watches_go_on(watches);
 }
 
-/* ---- The stream ---- */
-
-void watches_open(struct watches *watches, struct loop *loop, const struct watches_form *form)
+void watches_open(struct watches *watches, struct loop *loop, const struct caller *caller,
+                  const struct watches_form *form)
 {
-    *watches = (struct watches){.form = form, .loop = loop, .n_buckets = 1};
+    *watches = (struct watches){
+        .form = form, .loop = loop, .caller = caller, .login_until_ms = UINT64_MAX, .n_buckets = 1};
     watches->buckets = &watches->bucket;
     h2o_linklist_init_anchor(&watches->turns);
 }
@@ -562,5 +456,5 @@ void watches_close(struct watches *watches)
     if (watches->catch_up != NULL) {
         catch_up_cancel(watches->catch_up);
     }
-    watches_open(watches, watches->loop, watches->form);
+    watches_open(watches, watches->loop, watches->caller, watches->form);
 }

@@ -7,6 +7,9 @@
  * A watch gets the next page of events only while the client takes what it is sent. Until then the watch
  * only remembers its position. Each watch counts for watches_max.
  *
+ * A watch whose caller loses the right is canceled. If the caller's identity ends, so does the stream: the
+ * client can show another one only on a new stream.
+ *
  * All functions run on the loop's thread. Any of them may end the stream by `send` or `fail`, and the caller
  * does not touch it afterwards. */
 #ifndef TIERKV_API_ETCD_WATCHES_H
@@ -47,6 +50,9 @@ struct watches_form {
 struct watches {
     const struct watches_form *form;
     struct loop *loop;
+    const struct caller *caller;
+    /* Unix time. From then on open watches go on, but a new one ends the stream. UINT64_MAX at first */
+    uint64_t login_until_ms;
 
     /* For watches.c */
     struct watch **buckets, *bucket; /* By id; at first there is one */
@@ -62,7 +68,9 @@ struct watches {
     const struct watch *lagging; /* The last watch that it found behind */
 };
 
-void watches_open(struct watches *watches, struct loop *loop, const struct watches_form *form);
+/* Borrows the caller. */
+void watches_open(struct watches *watches, struct loop *loop, const struct caller *caller,
+                  const struct watches_form *form);
 void watches_close(struct watches *watches);
 
 void watches_create(struct watches *watches, const struct etcd_watch_create *create);

@@ -71,7 +71,6 @@ same alarm list
 same alarm disarm
 same user list
 same role list
-says 'no users' ours user add name:secret
 says 'GET /backup' ours snapshot save snapshot
 says 'with --join' ours member add n3 --peer-urls="http://$STORY_HTTP"
 says "member not found" etcdctl --endpoints="${STORY_ETCD_ALL##*,}" member remove 1234
