@@ -18,6 +18,7 @@ struct dns_answer {
     struct dns_question question; /* To look up: a service or a node */
     size_t instances_max;         /* That the response may need */
     const char *datacenter;
+    bool is_local;
     char text[NS_MAXDNAME]; /* Of the question */
     struct dns_query query;
     struct dns_response response;
@@ -247,7 +248,7 @@ static void addresses_answer(struct dns_answer *answer, const struct dns_instanc
 static void lookup_answer(struct dns_answer *answer, const struct dns_names *names)
 {
     struct dns_instance instances[DNS_INSTANCES_MAX];
-    const int n = names->find(names->context, &answer->question, instances);
+    const int n = names->find(names->context, &answer->question, answer->is_local, instances);
     const enum dns_subject subject = answer->question.subject;
     const uint16_t type = answer->query.type;
     const struct dns_instance *shuffled[DNS_INSTANCES_MAX];
@@ -284,7 +285,7 @@ static void host_describe(struct dns_answer *answer, const struct dns_names *nam
     const struct dns_question question =
         dns_question_parse(answer->text, ns_t_a, answer->datacenter);
     if (question.subject != DNS_SUBJECT_NODE ||
-        names->find(names->context, &question, found) <= 0) {
+        names->find(names->context, &question, answer->is_local, found) <= 0) {
         return;
     }
     found[0].address = "";
@@ -299,9 +300,9 @@ static void host_describe(struct dns_answer *answer, const struct dns_names *nam
 }
 
 size_t dns_answer(const struct dns_names *names, const uint8_t *query, size_t n, bool by_udp,
-                  uint8_t *ret_response)
+                  bool is_local, uint8_t *ret_response)
 {
-    struct dns_answer answer = {.datacenter = names->datacenter};
+    struct dns_answer answer = {.datacenter = names->datacenter, .is_local = is_local};
     if (!answer_begin(&answer, query, n, by_udp, ret_response)) {
         return 0;
     }

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "base/source.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -29,6 +30,7 @@ struct dns_connection {
     struct dns_tcp *tcp;
     struct dns_connection *older, *newer;
     uint64_t end_ms;
+    bool is_local;
     struct reply *reply; /* To the query in progress */
     size_t n_read;
     uint8_t read[LENGTH_BYTES + QUERY_BYTES_MAX];
@@ -97,7 +99,7 @@ static bool query_answer(struct dns_connection *connection, size_t length)
         return false;
     }
     const size_t n = dns_answer(connection->tcp->names, connection->read + LENGTH_BYTES, length,
-                                false, reply->bytes + LENGTH_BYTES);
+                                false, connection->is_local, reply->bytes + LENGTH_BYTES);
     reply->bytes[0] = (uint8_t)(n >> 8);
     reply->bytes[1] = (uint8_t)n;
     reply->length = LENGTH_BYTES + n;
@@ -181,6 +183,7 @@ static void connection_open(struct dns_tcp *tcp, int fd)
     }
     connection->watch = (struct dns_watch){fd, on_connection};
     connection->tcp = tcp;
+    (void)source_of_socket(fd, &connection->is_local);
     connection_link(connection);
     tcp->n_connections++;
     if (dns_watch_set(tcp->epoll, EPOLL_CTL_ADD, &connection->watch, EPOLLIN) != 0) {

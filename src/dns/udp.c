@@ -3,8 +3,10 @@
 #include "dns/udp.h"
 
 #include "base/metrics.h"
+#include "base/source.h"
 
 #include <netinet/in.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #define QUERIES_AT_ONCE 32 /* Then others get their turn */
@@ -26,6 +28,26 @@ static void sender_set(struct msghdr *message)
     }
 }
 
+/* Whether the query comes from loopback, or from the address to which it was sent. */
+static bool is_local(const struct msghdr *message)
+{
+    const struct source client = source_of_address(message->msg_name);
+    const struct cmsghdr *control = message->msg_controllen > 0 ? CMSG_FIRSTHDR(message) : NULL;
+    if (source_is_loopback(&client) || control == NULL) {
+        return source_is_loopback(&client);
+    }
+    struct source own;
+    if (control->cmsg_level == IPPROTO_IP) {
+        const struct in_pktinfo *info = (const void *)CMSG_DATA(control);
+        const struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = info->ipi_addr};
+        own = source_of_address((const struct sockaddr *)&name);
+    } else {
+        const struct in6_pktinfo *info = (const void *)CMSG_DATA(control);
+        memcpy(own.bytes, &info->ipi6_addr, sizeof(own.bytes));
+    }
+    return memcmp(&own, &client, sizeof(own)) == 0;
+}
+
 /* False: there was none. A response that the socket does not take at once is lost, as any datagram may be. */
 static bool datagram_answer(const struct dns_udp_socket *socket)
 {
@@ -45,7 +67,8 @@ static bool datagram_answer(const struct dns_udp_socket *socket)
     }
     metrics_add(METRIC_DNS_QUERIES_UDP, 1);
     part.iov_base = response;
-    part.iov_len = dns_answer(socket->udp->names, query, (size_t)n, true, response);
+    part.iov_len =
+        dns_answer(socket->udp->names, query, (size_t)n, true, is_local(&message), response);
     if (part.iov_len > 0) {
         sender_set(&message);
         sendmsg(socket->watch.fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);

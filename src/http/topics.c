@@ -13,6 +13,7 @@ struct topic_waiter {
     struct waiter waiter; /* First */
     h2o_linklist_t link;
     struct topic_wait wait;
+    uint64_t version; /* Of the grants at the last look */
 };
 
 static void waiter_unlink(struct waiter *waiter)
@@ -24,10 +25,19 @@ static void waiter_unlink(struct waiter *waiter)
     }
 }
 
+static struct scope scope_of(const struct topic_waiter *own)
+{
+    return (struct scope){.shape = SCOPE_SOME, .space = own->wait.space};
+}
+
 static void waiter_finish(struct topic_waiter *own, enum topic_end end)
 {
+    struct loop *loop = own->waiter.loop;
     waiter_unlink(&own->waiter);
-    own->wait.ended(own->wait.context, waiter_take(&own->waiter), own->waiter.loop, end);
+    h2o_req_t *req = waiter_take(&own->waiter);
+    if (caller_may(req, loop, own->wait.rights, scope_of(own))) {
+        own->wait.ended(own->wait.context, req, loop, end);
+    }
 }
 
 static uint64_t stamp_of(const struct topic_waiter *own)
@@ -53,9 +63,25 @@ static void waiter_ended(struct waiter *waiter, enum waiter_end end)
                                                : TOPIC_UNCHANGED);
 }
 
+static void rights_look(struct waiter *waiter, uint64_t now_ms)
+{
+    struct topic_waiter *own = (struct topic_waiter *)waiter;
+    const uint64_t version = loop_grants(waiter->loop)->version;
+    (void)now_ms;
+    if (version == own->version) {
+        return;
+    }
+    own->version = version;
+    if (!caller_has(waiter->loop, caller_of(waiter->req), own->wait.rights, scope_of(own)) ||
+        (own->wait.is_news != NULL && own->wait.is_news(own->wait.context))) {
+        waiter_finish(own, TOPIC_CHANGED);
+    }
+}
+
 void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait)
 {
-    static const struct waiter_type type = {.end = waiter_ended, .disposed = waiter_unlink};
+    static const struct waiter_type type = {
+        .end = waiter_ended, .look = rights_look, .disposed = waiter_unlink};
     struct topics *topics = &loop->watching->topics;
     struct topic_waiter *own = waiter_new(req, loop, sizeof(*own));
     if (own == NULL) {

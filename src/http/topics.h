@@ -3,6 +3,7 @@
 #ifndef TIERKV_HTTP_TOPICS_H
 #define TIERKV_HTTP_TOPICS_H
 
+#include "grants/grants.h"
 #include "http/loop.h"
 #include "naming/registry.h"
 
@@ -16,7 +17,11 @@ struct topic_wait {
     uint32_t topic;
     uint64_t after;    /* Revision */
     uint64_t until_ms; /* By clock_now_ms() */
-    /* Whether the change concerns the client. If not, it goes on waiting. NULL: every change does */
+    /* It is refused once the caller has none of these rights on any name */
+    unsigned rights;
+    enum grant_space space;
+    /* Whether a change of the topic or of the grants concerns the client. If not, it goes on waiting. NULL: every
+     * change of the topic does */
     bool (*is_news)(void *context);
     /* Answers the request. Never runs within topic_wait() */
     void (*ended)(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end);

@@ -2,6 +2,8 @@
  * valid as long as the draft. */
 #include "naming/draft.h"
 
+#include "naming/reach.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -259,6 +261,11 @@ static enum naming_refusal item_register(struct naming_draft *draft,
     return bytes > NAMING_BYTES_MAX && bytes > bytes_before ? NAMING_FULL : refusal;
 }
 
+static bool is_listed(void *context, const char *service)
+{
+    return *service == '\0' || naming_has_tag(context, service);
+}
+
 enum naming_refusal naming_draft_step(struct naming_draft *draft, enum naming_verb verb,
                                       const struct naming_item *item)
 {
@@ -289,6 +296,10 @@ enum naming_refusal naming_draft_step(struct naming_draft *draft, enum naming_ve
         status_set(draft, before, item->status, item->output);
         return NAMING_ACCEPTED;
     case NAMING_EXPECT:
+        if ((item->flags & NAMING_LIMIT) != 0) {
+            return naming_reach_of_draft(draft, is_listed, &defined) ? NAMING_ACCEPTED
+                                                                     : NAMING_BEYOND_LIMIT;
+        }
         return before != NULL                 ? NAMING_ACCEPTED
                : item->kind == NAMING_NODE    ? NAMING_NO_NODE
                : item->kind == NAMING_SERVICE ? NAMING_NO_SERVICE

@@ -27,7 +27,9 @@ enum naming_verb {
     NAMING_ADD = 2,    /* Adds it, unless it is there */
     NAMING_DEFINE = 3, /* As NAMING_SET, but a check that is there keeps its status and output */
     NAMING_REPORT = 4, /* A heartbeat: gives a check this status and output */
-    NAMING_EXPECT = 5, /* Is refused unless it is there */
+    /* Is refused unless it is there. With NAMING_LIMIT: unless `tags` lists all services that the steps before
+     * it concern (reach.h) */
+    NAMING_EXPECT = 5,
     NAMING_REMOVE = 6, /* Removes it, with all that depends on it */
     NAMING_TRIM = 7,   /* Removes the service's TTL checks, except those that `tags` lists */
 };
@@ -43,6 +45,7 @@ enum naming_refusal {
     NAMING_IS_CRITICAL,
     NAMING_TOO_MANY_CHECKS,
     NAMING_FULL,
+    NAMING_BEYOND_LIMIT,
 };
 
 /* `before` is NULL for a new item, and `after` for one that goes. If a bond goes, its session ends. */

@@ -23,6 +23,7 @@ enum naming_status { NAMING_PASSING, NAMING_WARNING, NAMING_CRITICAL };
 enum naming_flag {
     NAMING_OF_AGENT = 1,     /* A node that stands for a client. It goes with the last item on it */
     NAMING_TAG_OVERRIDE = 2, /* Of a service; only kept for clients */
+    NAMING_LIMIT = 4,        /* Only in a step: see NAMING_EXPECT */
 };
 
 /* Texts one after the other, each with its NUL. */

@@ -40,6 +40,33 @@ static bool is_wanted(const struct naming_query *query, const struct naming_matc
     return (query->unwanted & 1u << match->status) == 0;
 }
 
+const struct naming_item *naming_node_shown(const struct naming_catalog *catalog,
+                                            const struct naming_filter *filter, const char *name)
+{
+    const struct naming_item *node = naming_find(catalog, NAMING_NODES, name, NULL);
+    if (filter == NULL || node == NULL) {
+        return node;
+    }
+    struct naming_cursor cursor;
+    naming_seek(catalog, NAMING_SERVICES, name, NULL, &cursor);
+    bool has_services = false;
+    for (const struct naming_item *service; (service = naming_next(&cursor)) != NULL;) {
+        if (filter->shows(filter, service->name)) {
+            return node;
+        }
+        has_services = true;
+    }
+    return !has_services && filter->shows(filter, NULL) ? node : NULL;
+}
+
+static bool is_shown(const struct naming_catalog *catalog, const struct naming_filter *filter,
+                     const struct naming_match *match)
+{
+    return filter == NULL ||
+           (match->service != NULL ? filter->shows(filter, match->service->name)
+                                   : naming_node_shown(catalog, filter, match->node->node) != NULL);
+}
+
 /* ---- Selections ---- */
 
 /* The checks of the match's service, or of its node if it has none. */
@@ -110,6 +137,10 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
         [NAMING_OF_NODE_CHECKS] = NAMING_CHECKS,
     };
     assert(query->subject < NAMING_OF_SESSIONS);
+    if (query->filter != NULL && naming_is_of_one_service(query) &&
+        !query->filter->shows(query->filter, query->name)) {
+        return; /* As quickly as for an absent one */
+    }
     const char *name = query->subject >= NAMING_OF_INSTANCES ? query->name : NULL;
     struct naming_cursor cursor;
     naming_seek(catalog, indexes[query->subject], name, query->id, &cursor);
@@ -119,7 +150,7 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
         if (query->subject == NAMING_OF_HEALTH) {
             match.status = naming_worst(catalog, &match);
         }
-        if (is_wanted(query, &match)) {
+        if (is_wanted(query, &match) && is_shown(catalog, query->filter, &match)) {
             goes_on = query->subject == NAMING_OF_SERVICE_CHECKS
                           ? checks_visit(catalog, match, visit, context)
                           : visit(context, &match);
@@ -162,7 +193,7 @@ uint64_t naming_fingerprint(const struct naming_catalog *catalog, const struct n
 {
     struct fingerprint print = {.catalog = catalog, .subject = query->subject};
     if (query->subject == NAMING_OF_NODE_SERVICES) {
-        item_mix(&print, naming_find(catalog, NAMING_NODES, query->name, NULL));
+        item_mix(&print, naming_node_shown(catalog, query->filter, query->name));
     }
     naming_select(catalog, query, match_mix, &print);
     return print.hash;
@@ -180,6 +211,12 @@ uint32_t naming_topic(enum naming_subject subject, const char *name)
     return (uint32_t)(XXH3_64bits_withSeed(lower, n, subject) % NAMING_TOPICS);
 }
 
+uint32_t naming_topic_of_query(const struct naming_query *query)
+{
+    return query->filter != NULL ? naming_topic(NAMING_OF_ANYTHING, "")
+                                 : naming_topic(query->subject, query->name);
+}
+
 static void service_touch(const char *name, bool only_checks,
                           void (*touch)(void *context, uint32_t topic), void *context)
 {
@@ -195,6 +232,7 @@ void naming_topics_of(const struct naming_catalog *catalog, const struct naming_
                       void (*touch)(void *context, uint32_t topic), void *context)
 {
     const bool is_check = item->kind == NAMING_CHECK, is_service = item->kind == NAMING_SERVICE;
+    touch(context, naming_topic(NAMING_OF_ANYTHING, ""));
     /* A check shows the name and the tags of its service, and is found by its node's metadata. */
     if (is_check || naming_find(catalog, NAMING_CHECKS_BY_SERVICE, item->node,
                                 is_service ? item->id : NULL) != NULL) {

@@ -14,6 +14,13 @@ enum naming_subject {
     NAMING_OF_NODE_SERVICES,  /* The instances on one node; the node is part of the answer */
     NAMING_OF_NODE_CHECKS,    /* The checks on one node */
     NAMING_OF_SESSIONS,       /* Only a topic: sessions are not in the catalog */
+    NAMING_OF_ANYTHING,       /* Only a topic, which every item touches */
+};
+
+/* Hides services with their checks. A node and its own checks are hidden if all its services are. */
+struct naming_filter {
+    /* `service` is a name. NULL stands for a node without services */
+    bool (*shows)(const struct naming_filter *filter, const char *service);
 };
 
 struct naming_query {
@@ -24,7 +31,13 @@ struct naming_query {
     struct naming_texts tags; /* An instance has all of them */
     struct naming_texts node_meta; /* Its node has all these pairs */
     unsigned unwanted;             /* A bit for each status that is left out */
+    const struct naming_filter *filter;
 };
+
+static inline bool naming_is_of_one_service(const struct naming_query *query)
+{
+    return query->subject >= NAMING_OF_INSTANCES && query->subject <= NAMING_OF_SERVICE_CHECKS;
+}
 
 /* What does not belong to the subject is NULL. A check comes with its service, if it has one. */
 struct naming_match {
@@ -37,6 +50,9 @@ typedef bool (*naming_visit)(void *context, const struct naming_match *match);
 
 void naming_select(const struct naming_catalog *catalog, const struct naming_query *query,
                    naming_visit visit, void *context);
+/* The node with this name; NULL: there is none, or it is hidden. `filter` may be NULL. */
+const struct naming_item *naming_node_shown(const struct naming_catalog *catalog,
+                                            const struct naming_filter *filter, const char *name);
 /* The checks that count for an instance: those of its node, then its own. */
 void naming_select_checks(const struct naming_catalog *catalog, const struct naming_match *instance,
                           naming_visit visit, void *context);
@@ -49,6 +65,8 @@ uint64_t naming_fingerprint(const struct naming_catalog *catalog, const struct n
 /* A topic is a hash of a subject and a name. No answer changes unless its topic is touched. */
 #define NAMING_TOPICS 65536
 uint32_t naming_topic(enum naming_subject subject, const char *name);
+/* That of a query. With a filter it is the same for all, since it must not tell of a hidden name. */
+uint32_t naming_topic_of_query(const struct naming_query *query);
 /* Names the topics that an item has a part in, some of them more than once. Call it for both items of a
  * change, with the catalog after all changes. */
 void naming_topics_of(const struct naming_catalog *catalog, const struct naming_item *item,

@@ -1,10 +1,13 @@
 /* See dns_service.h. Answers come from this node's own catalog, as a `stale` read does: names are still
- * found while the cluster has no leader. The DNS server's thread. */
+ * found while the cluster has no leader. A query has no identity, so it finds what the user anonymous may
+ * read. The DNS server's thread. */
 #include "node/dns_service.h"
 
 #include "base/log.h"
 #include "dns/server.h"
+#include "grants/registry.h"
 #include "naming/registry.h"
+#include "security/services.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,7 +57,7 @@ static bool has_caught_up(struct dns_service *service)
     return service->caught_up;
 }
 
-static int names_find(void *context, const struct dns_question *question,
+static int names_find(void *context, const struct dns_question *question, bool is_local,
                       struct dns_instance *ret_instances)
 {
     struct dns_service *service = context;
@@ -63,18 +66,25 @@ static int names_find(void *context, const struct dns_question *question,
     }
     naming_catalog_free(&service->catalog);
     naming_registry_read(replica_naming(service->replica), &service->catalog);
-    if (question->subject == DNS_SUBJECT_NODE) {
+    const bool of_node = question->subject == DNS_SUBJECT_NODE;
+    struct naming_query query = {.subject = of_node ? NAMING_OF_NODE_SERVICES : NAMING_OF_HEALTH,
+                                 .name = question->name,
+                                 .tags = {.first = question->tag, .n = question->tag != NULL},
+                                 .unwanted = 1u << NAMING_CRITICAL};
+    const struct client_identity nobody = {.kind = IDENTITY_NONE,
+                                           .trusted = is_local || service->trusts_all};
+    struct services_reader reader;
+    query.filter =
+        services_filter(grants_registry_renew(replica_grants(service->replica), &service->grants),
+                        &nobody, &query, &reader);
+    if (of_node) {
         const struct naming_item *node =
-            naming_find(&service->catalog, NAMING_NODES, question->name, NULL);
+            naming_node_shown(&service->catalog, query.filter, question->name);
         if (node != NULL) {
             ret_instances[0] = instance_of(node);
         }
         return node != NULL;
     }
-    const struct naming_query query = {.subject = NAMING_OF_HEALTH,
-                                       .name = question->name,
-                                       .tags = {.first = question->tag, .n = question->tag != NULL},
-                                       .unwanted = 1u << NAMING_CRITICAL};
     struct sample sample = {.instances = ret_instances};
     naming_select(&service->catalog, &query, sample_add, &sample);
     return sample.n_seen < DNS_INSTANCES_MAX ? sample.n_seen : DNS_INSTANCES_MAX;
@@ -106,5 +116,7 @@ void dns_service_close(struct dns_service *service)
 {
     dns_server_stop(service->server);
     service->server = NULL;
+    grants_release(service->grants);
+    service->grants = NULL;
     naming_catalog_free(&service->catalog);
 }

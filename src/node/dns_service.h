@@ -3,6 +3,7 @@
 #define TIERKV_NODE_DNS_SERVICE_H
 
 #include "dns/names.h"
+#include "grants/grants.h"
 #include "naming/catalog.h"
 #include "raft/replica.h"
 
@@ -19,6 +20,7 @@ struct dns_service {
     /* The server's thread */
     bool caught_up;
     struct naming_catalog catalog; /* Of the last look-up */
+    struct grants *grants;
 };
 
 /* `listen` is HOST:PORT, or empty: then nothing happens. All arguments stay until the service is

@@ -1,5 +1,6 @@
 /* A real node that answers DNS queries over real sockets. */
 #include "lib/naming.h"
+#include "lib/rights.h"
 #include "unit/dns/ask.h"
 
 #include <netinet/in.h>
@@ -83,12 +84,54 @@ static void a_node_whose_name_is_no_host_name_is_given_by_its_address(void **sta
     expect("::1.node.consul", ns_t_txt, " TXT a=b\n");
 }
 
+static void expect_by_both(const char *name, const char *status)
+{
+    const int tcp = connect_to(consul_cluster, SOCK_STREAM);
+    expect(name, ns_t_a, status);
+    send_tcp(tcp, name, ns_t_a);
+    assert_non_null(strstr(receive_tcp(tcp), status));
+    close(tcp);
+}
+
+static void queries_find_what_the_user_anonymous_may_read(void **state)
+{
+    naming_put("/v1/catalog/register",
+               "{'Node':'a','Address':'10.0.0.1','Service':{'Service':'Shop'}}");
+    naming_put("/v1/catalog/register",
+               "{'Node':'b','Address':'10.0.0.2','Service':{'Service':'vault'}}");
+    naming_put("/v1/catalog/register", "{'Node':'bare','Address':'10.0.0.3'}");
+    naming_put("/v1/catalog/register", "{'Node':'a','Address':'10.0.0.1','Service':"
+                                       "{'Service':'alias','Address':'vault.service.consul'}}");
+    expect("alias.service.consul", ns_t_a, "10.0.0.2");
+    static struct rights rights;
+    rights_open(&rights, consul_address());
+    expect_by_both("shop.service.consul", "NXDOMAIN");
+    expect_by_both("a.node.consul", "NXDOMAIN");
+    expect_by_both("bare.node.consul", "NXDOMAIN");
+
+    rights_user(
+        &rights, "anonymous",
+        "{'grants':[{'service':'shop','allow':['read']},{'service':'alias','allow':['read']},"
+        "{'service':'vault','allow':['write']},{'prefix':'','allow':['read']}]}");
+    expect_by_both("sHop.service.consul", " A 10.0.0.1\n");
+    expect_by_both("a.node.consul", " A 10.0.0.1\n");
+    expect_by_both("bare.node.consul", " A 10.0.0.3\n");
+    expect_by_both("vault.service.consul", "NXDOMAIN");
+    expect_by_both("b.node.consul", "NXDOMAIN");
+    assert_null(strstr(ask_udp(udp, "alias.service.consul", ns_t_a), "10.0.0.2"));
+    assert_null(strstr(ask_udp(udp, "consul", ns_t_ns), "127.0.0.1"));
+
+    rights_do(&rights, "DELETE", "/users/anonymous", NULL);
+    expect_by_both("shop.service.consul", "NXDOMAIN");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_are_found_by_name),
         cmocka_unit_test(only_healthy_instances_are_found),
         cmocka_unit_test(a_node_whose_name_is_no_host_name_is_given_by_its_address),
+        cmocka_unit_test(queries_find_what_the_user_anonymous_may_read),
     };
     return cmocka_run_group_tests(tests, start, stop);
 }

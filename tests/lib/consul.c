@@ -1,5 +1,6 @@
 /* See consul.h. */
 #include "lib/consul.h"
+#include "lib/rights.h"
 #include "lib/wait.h"
 
 #include <stdio.h>
@@ -8,6 +9,7 @@
 
 struct cluster *consul_cluster;
 size_t consul_node;
+const char *consul_token;
 
 const char *consul_address(void)
 {
@@ -18,10 +20,10 @@ struct http_answer consul_ask(const char *method, const char *path, const char *
 {
     struct http_answer answer;
 
-    http_run(
-        &(struct http_request){
-            .method = method, .address = consul_address(), .path = path, .body = body},
-        &answer);
+    rights_http(consul_token,
+                (struct http_request){
+                    .method = method, .address = consul_address(), .path = path, .body = body},
+                &answer);
     return answer;
 }
 
@@ -77,7 +79,8 @@ static void *poll_run(void *context)
 {
     struct consul_poll *poll = context;
 
-    poll->answer = consul_ask("GET", poll->path, NULL);
+    rights_http(poll->token, (struct http_request){.address = consul_address(), .path = poll->path},
+                &poll->answer);
     return NULL;
 }
 
@@ -92,6 +95,7 @@ void consul_poll_start(struct consul_poll *poll, const char *path, uint64_t inde
 
     snprintf(poll->path, sizeof(poll->path), "%s%cindex=%llu&wait=5m", path,
              strchr(path, '?') != NULL ? '&' : '?', (unsigned long long)index);
+    poll->token = consul_token;
     assert_int_equal(pthread_create(&poll->thread, NULL, poll_run, poll), 0);
     WAIT_UNTIL(polls_begun() > begun);
 }
@@ -101,7 +105,9 @@ uint64_t consul_poll_end(struct consul_poll *poll, long status, const char *text
     pthread_join(poll->thread, NULL);
     assert_int_equal(poll->answer.status, status);
     assert_non_null(strstr(poll->answer.body, text));
-    uint64_t index = strtoull(http_header(&poll->answer, "X-Consul-Index"), NULL, 10);
+    const char *field = http_header(&poll->answer, "X-Consul-Index");
+    assert_true(field != NULL || status == 403);
+    uint64_t index = field != NULL ? strtoull(field, NULL, 10) : 0;
     http_free(&poll->answer);
     return index;
 }

@@ -9,7 +9,8 @@
 #include <pthread.h>
 
 extern struct cluster *consul_cluster;
-extern size_t consul_node; /* That is asked; 0: the leader */
+extern size_t consul_node;       /* That is asked; 0: the leader */
+extern const char *consul_token; /* Of the requests here and in naming.h; NULL: none */
 
 /* Starts the cluster, and runs the tests on each node, with no keys at first. Returns how many failed. */
 int consul_run(const struct CMUnitTest *tests, size_t n);
@@ -22,6 +23,7 @@ const char *consul_address(void);
 struct consul_poll {
     pthread_t thread;
     char path[128];
+    const char *token;
     struct http_answer answer;
 };
 
@@ -33,7 +35,7 @@ json_t *consul_get(const char *path);
 /* A number of a key's entry. */
 uint64_t consul_number(const char *key, const char *name);
 void consul_expect_stored(const char *key, const char *value);
-/* Returns when the request waits. */
+/* Returns when the request waits. If rights are checked, the user anonymous must be able to monitor. */
 void consul_poll_start(struct consul_poll *poll, const char *path, uint64_t index);
 uint64_t consul_poll_end(struct consul_poll *poll, long status, const char *text);
 /* Makes a session. The caller frees its id. */

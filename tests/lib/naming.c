@@ -1,6 +1,8 @@
 /* See naming.h. */
 #include "lib/naming.h"
 
+#include "lib/rights.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +18,7 @@ static struct http_answer client_ask(const char *method, const char *path, const
                                          .path = path,
                                          .body = body};
     struct http_answer answer;
-    http_run(&request, &answer);
+    rights_http(consul_token, request, &answer);
     return answer;
 }
 

@@ -92,6 +92,11 @@ void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index)
     }
 }
 
+void answer_add_filtered(h2o_req_t *req)
+{
+    field_add(req, "X-Consul-Results-Filtered-By-ACLs", H2O_STRLIT("true"));
+}
+
 static void bytes_free(void *pointer)
 {
     free(*(char **)pointer);

@@ -19,6 +19,8 @@ void answer_bool(h2o_req_t *req, struct loop *loop, bool value);
 
 /* Adds the header fields that every read has. Index 0 becomes 1: clients take 0 for an error. */
 void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index);
+/* Says that the caller's rights may hide a part. It must not depend on whether there is such a part. */
+void answer_add_filtered(h2o_req_t *req);
 /* Sends 200 with a JSON text. Takes over its bytes. */
 void answer_json(h2o_req_t *req, struct loop *loop, struct text *json);
 void answer_json_status(h2o_req_t *req, struct loop *loop, int status, struct text *json);

@@ -1,6 +1,7 @@
 /* See consul.h. Runs on the loop's thread. */
 #include "api/consul/consul.h"
 
+#include "api/consul/acl.h"
 #include "api/consul/answer.h"
 #include "api/consul/kv.h"
 #include "api/consul/naming/endpoints.h"
@@ -30,8 +31,10 @@ bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const ch
     if (!consul_has_path(req->path.base, req->path.len)) {
         return false;
     }
-    answer_text(req, loop, is_known ? status : 500,
-                strcmp(code, "no_leader") == 0 ? "No cluster leader" : message);
+    if (!acl_answer_error(req, loop, code, message)) {
+        answer_text(req, loop, is_known ? status : 500,
+                    strcmp(code, "no_leader") == 0 ? "No cluster leader" : message);
+    }
     return true;
 }
 
@@ -63,8 +66,8 @@ void consul_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t
         session_endpoint(req, loop, path + strlen("/v1/session/"), length - strlen("/v1/session/"));
         return;
     }
-    if (begins_with(path, length, "/v1/acl/")) {
-        answer_text(req, loop, 401, "ACL support disabled");
+    if (h2o_memis(path, length, H2O_STRLIT("/v1/acl/token/self"))) {
+        acl_self_endpoint(req, loop);
         return;
     }
     for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {

@@ -23,6 +23,11 @@ struct tiers_row entry_of_record(const struct tiers_record *record)
                                                            : (struct tiers_claims){0}};
 }
 
+bool entry_is_data(const struct tiers_record *record)
+{
+    return entry_of_record(record).claims.lock_index == 0;
+}
+
 int entry_keys_compare(const void *a, size_t a_len, const void *b, size_t b_len)
 {
     int order = memcmp(a, b, a_len < b_len ? a_len : b_len);

@@ -7,6 +7,8 @@
 
 /* Borrows the record's bytes. */
 struct tiers_row entry_of_record(const struct tiers_record *record);
+/* Whether no session has ever held the key. */
+bool entry_is_data(const struct tiers_record *record);
 /* The order of keys, as memcmp tells it. */
 int entry_keys_compare(const void *a, size_t a_len, const void *b, size_t b_len);
 

@@ -99,7 +99,11 @@ static void read_replied(struct request *request, int status, const struct tiers
 {
     const struct poll *poll = request->own;
 
-    if (status == 0) {
+    if (!poll_may(request)) {
+        if (status == 0) {
+            tiers_record_release(record);
+        }
+    } else if (status == 0) {
         present(request, record);
     } else if (status != TIERS_NOT_FOUND) {
         struct loop *loop = request->loop;
@@ -129,6 +133,7 @@ void kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     get->raw = query_has(req, "raw");
     get->poll.read = get_read;
     get->poll.reads_first = true;
+    get->poll.scope = scope_key(key.base, key.len);
     get->poll.keys = (struct range_keys){
         .from = (unsigned char *)key.base,
         .from_len = key.len,

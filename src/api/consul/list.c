@@ -33,6 +33,9 @@ static void rows_write(const struct tree *tree, struct text *json)
 
 static void list_answer(struct request *request)
 {
+    if (!poll_may(request)) {
+        return;
+    }
     const struct list *list = request->own;
     struct tree *tree = list->tree;
     struct loop *loop = request->loop;
@@ -40,6 +43,9 @@ static void list_answer(struct request *request)
     struct text json = {0};
 
     answer_add_index(req, loop, poll_index(&list->poll, tree->revision));
+    if (!caller_has(loop, caller_of(req), RIGHT_READ, list->poll.scope)) {
+        answer_add_filtered(req);
+    }
     if (tree->n == 0 && (tree->values || tree->keys.from_len > 0)) {
         answer_text(req, loop, 404, "");
         return;
@@ -66,6 +72,8 @@ void kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
     if (!tree->values) { /* Old clients spell it wrong */
         tree->separator = query_value(req, query_has(req, "separator") ? "separator" : "seperator");
     }
-    *list = (struct list){.poll = {.keys = tree->keys, .read = list_read}, .tree = tree};
+    *list = (struct list){
+        .poll = {.keys = tree->keys, .scope = sight_scope(&tree->keys), .read = list_read},
+        .tree = tree};
     poll_begin(req, loop, &list->poll);
 }

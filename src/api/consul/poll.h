@@ -4,17 +4,24 @@
  * the time is over; then with the same index. Any node answers: it asks the leader how far it must be, unless
  * the client wants the node's own state.
  *
+ * A query of keys wakes only for keys that the caller may read, or when these become others. It is refused once
+ * the caller may no longer watch them.
+ *
  * Runs on the loop's thread. */
 #ifndef TIERKV_API_CONSUL_POLL_H
 #define TIERKV_API_CONSUL_POLL_H
 
 #include "api/consul/query.h"
+#include "api/consul/sight.h"
+#include "http/caller.h"
 #include "http/request.h"
 #include "watch/ranges.h"
 
 /* First member of the endpoint's struct, which begins as zeros in the request's pool. */
 struct poll {
     struct range_keys keys; /* What the client reads, and waits for */
+    /* Of a query of keys: `keys`, or the one key. A range may have keys that the caller may not read */
+    struct scope scope;
     /* Reads and answers, with `request->own` as the poll. */
     void (*read)(struct request *request);
     /* `read` can tell whether there is something newer, and calls poll_wait() if there is not. So the request
@@ -27,6 +34,7 @@ struct poll {
     /* The rest is for poll.c */
     bool is_over; /* Nothing newer has come in time */
     uint64_t until_ms;
+    uint64_t version; /* Of the grants before `read` */
 };
 
 /* Reads the query, then begins. */
@@ -37,6 +45,9 @@ void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll);
 void poll_wait(struct request *request, uint64_t after);
 /* Nothing newer has come in time: reads once more. */
 void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll);
+/* For a query of keys, after each read: whether the caller may still have the answer. False: the request
+ * was answered. */
+bool poll_may(struct request *request);
 /* The index of the answer, for data of that revision. */
 uint64_t poll_index(const struct poll *poll, uint64_t revision);
 

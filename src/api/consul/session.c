@@ -9,6 +9,7 @@
 #include "api/consul/poll.h"
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
+#include "api/consul/session_rights.h"
 #include "api/consul/tree.h"
 #include "base/clock.h"
 #include "http/topics.h"
@@ -23,7 +24,6 @@
 #define PAGE_ROWS_MAX    10000
 #define PAGE_BYTES_MAX   (4u << 20)
 #define WAITS_MAX        64 /* Each takes memory of the request. Then it is answered, and comes again */
-#define TEXT_BEGIN       ",\"Name\":" /* Other leases have other texts */
 
 /* ---- Their JSON ---- */
 
@@ -33,7 +33,7 @@ static bool session_write(struct text *json, uint64_t lease, const char *text, s
 {
     char part[128], id[SESSION_ID_BYTES];
 
-    if (text_len < strlen(TEXT_BEGIN) || memcmp(text, TEXT_BEGIN, strlen(TEXT_BEGIN)) != 0) {
+    if (!session_text_is_one(text, text_len)) {
         return false;
     }
     session_id_print(lease, id);
@@ -53,9 +53,10 @@ struct session {
     struct request *request;
     struct loop *loop;
     uint64_t lease;
-    const char *id;   /* As the client has sent it */
-    struct text node; /* What the texts of a list must contain; empty: nothing */
-    uint64_t stamp;   /* Before the read: no session has begun or ended after this revision */
+    const char *id;    /* As the client has sent it */
+    struct text node;  /* What the texts of a list must contain; empty: nothing */
+    struct text owner; /* See session_owner_write() */
+    uint64_t stamp;    /* Before the read: no session has begun or ended after this revision */
     unsigned n_waits;
     struct text json;
     struct tiers_range range;
@@ -71,6 +72,7 @@ static void session_disposed(void *pointer)
         tiers_reader_range_cancel(session->loop->reader, &session->range);
     }
     free(session->node.bytes);
+    free(session->owner.bytes);
     free(session->json.bytes);
 }
 
@@ -118,6 +120,7 @@ static bool waits(struct session *session, uint64_t changed)
     const struct topic_wait wait = {.topic = naming_topic(NAMING_OF_SESSIONS, ""),
                                     .after = session->stamp,
                                     .until_ms = poll->until_ms,
+                                    .rights = SESSION_RIGHTS_TO_READ,
                                     .ended = wait_ended,
                                     .context = poll};
 
@@ -199,7 +202,9 @@ static void renewed(struct request *request, const struct replica_operation *ope
 
 static bool is_wanted(const struct session *session, const char *text, size_t n)
 {
-    return session->node.n == 0 || memmem(text, n, session->node.bytes, session->node.n) != NULL;
+    return (session->node.n == 0 ||
+            memmem(text, n, session->node.bytes, session->node.n) != NULL) &&
+           (session_is_master(session->request) || session_is_owner(&session->owner, text, n));
 }
 
 static void page_read(struct session *session, size_t from_len);
@@ -267,6 +272,9 @@ static void list_read(struct request *request)
     if (waits(session, session->stamp)) {
         return;
     }
+    if (!session_is_master(request)) {
+        answer_add_filtered(request->req);
+    }
     text_add_string(&session->json, "[");
     replica_lease_key(0, session->from);
     replica_lease_key(UINT64_MAX, session->end);
@@ -298,6 +306,17 @@ static void ended(struct request *request, const struct replica_operation *opera
         answer_bool(request_take(request), loop, true);
     } else {
         answer_replica_error(request, operation->status);
+    }
+}
+
+static void keys_told(struct request *request, const struct replica_operation *operation)
+{
+    const struct session *session = request->own;
+
+    if (operation->status != 0) {
+        ended(request, operation);
+    } else if (session_may_end(request, &session->owner, operation->lease)) {
+        submit(request, replica_lease_end_new(session->lease), ended);
     }
 }
 
@@ -338,6 +357,10 @@ static void session_create(struct request *request)
         answer_text(request_take(request), loop, status, error_text);
         return;
     }
+    struct text text = {.bytes = body.text, .n = strlen(body.text), .capacity = strlen(body.text)};
+    if (session->owner.n > 0) {
+        text_add(&text, session->owner.bytes, session->owner.n);
+    }
     session->lease = session_lease_new();
     uint64_t kind =
         COMMAND_LEASE_SESSION | (body.deletes ? COMMAND_LEASE_DELETES : COMMAND_LEASE_RELEASES);
@@ -345,16 +368,18 @@ static void session_create(struct request *request)
     const struct command_op op = {.type = COMMAND_OP_PUT,
                                   .key = &id,
                                   .key_len = sizeof(id),
-                                  .value = body.text,
-                                  .value_len = strlen(body.text),
+                                  .value = text.bytes,
+                                  .value_len = text.n,
                                   .flags = body.ttl_ms > 0 ? 2 * body.ttl_ms : LEASE_MS_FOREVER,
                                   .expires_ms = kind | body.delay_ms << COMMAND_LEASE_DELAY_SHIFT};
-    if (op.value_len > COMMAND_LEASE_TEXT_MAX) {
+    if (text.failed) {
+        answer_text(request_take(request), loop, 500, "out of memory");
+    } else if (op.value_len > COMMAND_LEASE_TEXT_MAX) {
         answer_text(request_take(request), loop, 400, "The session's name and checks are too long");
     } else {
         submit(request, replica_command_new(COMMAND_LEASE_SET, &op, 1), created);
     }
-    free(body.text);
+    free(text.bytes);
 }
 
 /* ---- Requests ---- */
@@ -377,8 +402,10 @@ static void session_destroy(struct request *request)
 
     if (session->lease == 0) {
         answer_bool(request_take(request), loop, true);
-    } else {
+    } else if (session_is_master(request)) {
         submit(request, replica_lease_end_new(session->lease), ended);
+    } else {
+        submit(request, replica_lease_new(REPLICA_LEASE_GET, session->lease), keys_told);
     }
 }
 
@@ -394,7 +421,10 @@ static const struct {
 
 static void begin(h2o_req_t *req, struct loop *loop, size_t route, struct session *session)
 {
-    if (strcmp(routes[route].method, "GET") == 0) {
+    session_owner_write(&caller_of(req)->identity, &session->owner);
+    if (session->owner.failed) {
+        answer_text(req, loop, 500, "out of memory");
+    } else if (strcmp(routes[route].method, "GET") == 0) {
         session->poll.read = routes[route].begin;
         session->poll.reads_first = true;
         poll_begin(req, loop, &session->poll);

@@ -1,6 +1,8 @@
 /* See session_id.h. The first half of the UUID is the lease's number, the second one a hash of it. So a UUID of
- * another origin names no lease. */
+ * another origin names no lease. No id names the timer of a check. */
 #include "api/consul/session_id.h"
+
+#include "naming/item.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,7 +32,7 @@ uint64_t session_id_read(const char *text, size_t n)
     snprintf(digits, sizeof(digits), "%.8s%.4s%.4s", text, text + 9, text + 14);
     lease = strtoull(digits, NULL, 16);
     session_id_print(lease, copy);
-    return strncasecmp(copy, text, n) == 0 ? lease : 0;
+    return strncasecmp(copy, text, n) == 0 && !naming_is_timer(lease) ? lease : 0;
 }
 
 uint64_t session_lease_new(void)

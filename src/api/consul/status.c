@@ -3,6 +3,7 @@
 
 #include "api/consul/answer.h"
 #include "base/address.h"
+#include "http/caller.h"
 #include "naming/item.h"
 
 #include <inttypes.h>
@@ -97,8 +98,10 @@ void agent_self_endpoint(h2o_req_t *req, struct loop *loop)
         json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i}", "Datacenter", options->datacenter,
                   "NodeName", options->name, "NodeID", id, "Server", 1, "Version", CONSUL_VERSION,
                   "Revision", "", "SessionTTLMin", SESSION_TTL_MIN);
+    const bool monitors =
+        caller_has(loop, caller_of(req), RIGHT_MONITOR, (struct scope){.shape = SCOPE_CLUSTER});
     answer_value(req, loop,
                  json_pack("{s:o, s:o, s:o, s:{}}", "Config", config, "Member",
                            member_json(loop, options->name, raft_id, status.raft_address), "Stats",
-                           stats_json(&status), "Meta"));
+                           monitors ? stats_json(&status) : json_object(), "Meta"));
 }

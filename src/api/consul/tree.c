@@ -3,6 +3,8 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/entry.h"
+#include "grants/registry.h"
+#include "http/caller.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +15,7 @@
 #define DELETED        SIZE_MAX /* As value_len of a row */
 
 static void pages_begin(struct tree *tree);
-static void page_read(struct tree *tree, size_t from_len);
+static void page_read(struct tree *tree);
 static void changes_ask(struct tree *tree, uint64_t after);
 
 /* ---- Rows ---- */
@@ -70,8 +72,22 @@ void tree_clear(struct tree *tree)
     tree->n = tree->capacity = tree->bytes = 0;
 }
 
+static bool sight_holds(const struct tree *tree)
+{
+    struct sight now = tree->sight;
+
+    now.grants = loop_grants(tree->loop);
+    return now.grants == tree->sight.grants ||
+           sight_fingerprint(&now) == sight_fingerprint(&tree->sight);
+}
+
+/* Rows may have been written after the caller's right on them has ended. */
 static void tree_finish(struct tree *tree, bool is_exact)
 {
+    if (!sight_holds(tree)) {
+        pages_begin(tree);
+        return;
+    }
     tree->is_exact = is_exact;
     tree->revision = is_exact ? tree->last_revision : tree->revision;
     tree->done(tree->request);
@@ -156,6 +172,10 @@ static void changes_taken(struct request *request, const struct replica_operatio
                                                .mod_revision = change->revision,
                                                .flags = change->flags},
                                       .claims = change->claims};
+        if (authorize(tree->sight.grants, tree->sight.identity, RIGHT_READ,
+                      scope_key(row.key, row.key_len)) != VERDICT_ALLOWED) {
+            continue;
+        }
         if (change->deleted && stands_for_others(tree, &row)) {
             (++tree->attempts < ATTEMPTS_MAX ? pages_begin : changes_give_up)(tree);
             return;
@@ -188,14 +208,20 @@ static void changes_ask(struct tree *tree, uint64_t after)
 
 /* ---- Pages ---- */
 
-/* The next page begins behind the last key, or behind all that have its name. 0: there is none. */
-static size_t next_find(struct tree *tree, const struct tiers_row *last)
+/* The next page begins behind the last key, or behind all that have its name, or with the next part. False:
+ * there is none. */
+static bool next_find(struct tree *tree, const struct tiers_range *range)
 {
-    size_t length = tree_name_length(tree, last);
-
-    return length < last->key_len
-               ? range_prefix_end(last->key, length, tree->from)
-               : range_key_end(last->key, length, TIERS_KEY_BYTES_MAX, tree->from);
+    if (!range->more || range->n == 0) {
+        return sight_part_next(&tree->sight, &tree->part);
+    }
+    const struct tiers_row *last = &range->rows[range->n - 1];
+    const size_t length = tree_name_length(tree, last);
+    unsigned char from[TIERS_KEY_BYTES_MAX + 1];
+    const size_t from_len = length < last->key_len
+                                ? range_prefix_end(last->key, length, from)
+                                : range_key_end(last->key, length, TIERS_KEY_BYTES_MAX, from);
+    return from_len > 0 && sight_part_from(&tree->sight, from, from_len, &tree->part);
 }
 
 static void page_done(struct tiers_range *range, int status)
@@ -212,7 +238,8 @@ static void page_done(struct tiers_range *range, int status)
         return;
     }
     tree->last_revision = range->position.revision;
-    tree->revision = tree->n == 0 ? tree->last_revision : tree->revision;
+    tree->revision = tree->has_page ? tree->revision : tree->last_revision;
+    tree->has_page = true;
     for (size_t i = 0; i < range->n; i++) {
         const struct tiers_row *row = &range->rows[i];
         if ((tree->n == 0 || !tree_name_repeats(tree, &tree->rows[tree->n - 1], row)) &&
@@ -221,11 +248,10 @@ static void page_done(struct tiers_range *range, int status)
         }
     }
     tree->n_read = tree->n;
-    size_t from_len = range->more && range->n > 0 ? next_find(tree, &range->rows[range->n - 1]) : 0;
     if (!answer_has_room(tree->loop, tree->bytes - before)) {
         answer_busy(request_take(tree->request), tree->loop);
-    } else if (from_len > 0) {
-        page_read(tree, from_len);
+    } else if (next_find(tree, range)) {
+        page_read(tree);
     } else if (tree->revision != tree->last_revision) {
         changes_ask(tree, tree->revision);
     } else {
@@ -233,13 +259,13 @@ static void page_done(struct tiers_range *range, int status)
     }
 }
 
-static void page_read(struct tree *tree, size_t from_len)
+static void page_read(struct tree *tree)
 {
     tree->range = (struct tiers_range){.space = TIERS_SPACE_USER,
-                                       .from = tree->from,
-                                       .from_len = from_len,
-                                       .to = tree->end,
-                                       .to_len = tree->keys.to_len,
+                                       .from = tree->part.from,
+                                       .from_len = tree->part.from_len,
+                                       .to = tree->part.to,
+                                       .to_len = tree->part.to_len,
                                        .keys_max = PAGE_KEYS_MAX,
                                        .bytes_max = PAGE_BYTES_MAX,
                                        .values = tree->values,
@@ -255,8 +281,13 @@ static void page_read(struct tree *tree, size_t from_len)
 static void pages_begin(struct tree *tree)
 {
     tree_clear(tree);
-    memcpy(tree->from, tree->keys.from, tree->keys.from_len);
-    page_read(tree, tree->keys.from_len);
+    tree->has_page = false;
+    tree->sight.grants = grants_registry_renew(tree->loop->server->options.grants, &tree->grants);
+    if (!sight_part_first(&tree->sight, &tree->part)) {
+        /* An empty range still tells the revision. */
+        tree->part = (struct sight_part){.from_len = 1, .to_len = 1};
+    }
+    page_read(tree);
 }
 
 void tree_read(struct tree *tree, struct request *request)
@@ -273,6 +304,7 @@ static void tree_disposed(void *pointer)
         tiers_reader_range_cancel(tree->loop->reader, &tree->range);
     }
     tree_clear(tree);
+    grants_release(tree->grants);
 }
 
 struct tree *tree_new(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
@@ -283,6 +315,8 @@ struct tree *tree_new(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
         .loop = loop,
         .keys = {.from = (unsigned char *)prefix.base, .from_len = prefix.len, .to = tree->end}};
     tree->keys.to_len = range_prefix_end(prefix.base, prefix.len, tree->end);
+    tree->sight =
+        (struct sight){.identity = &caller_of(req)->identity, .all = sight_scope(&tree->keys)};
     h2o_mem_init_pool(&tree->pool);
     return tree;
 }

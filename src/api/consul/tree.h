@@ -1,4 +1,5 @@
-/* Reads all keys below a prefix, as they were at one revision.
+/* Reads the keys below a prefix that the caller may read, as they were at one revision. It skips the others
+ * without a look at them.
  *
  * The engine gives pages, each as of its own revision. If these differ, the history tells what has changed in
  * between, and the rows are brought up to the revision of the last page.
@@ -7,6 +8,7 @@
 #ifndef TIERKV_API_CONSUL_TREE_H
 #define TIERKV_API_CONSUL_TREE_H
 
+#include "api/consul/sight.h"
 #include "http/request.h"
 #include "watch/ranges.h"
 
@@ -27,6 +29,7 @@ struct tree {
     /* If not exact, some rows may be newer than the revision: the history could not tell. */
     uint64_t revision;
     bool is_exact;
+    struct sight sight; /* Of the rows */
 
     /* The rest is for tree.c */
     struct request *request;
@@ -37,13 +40,15 @@ struct tree {
     uint64_t last_revision;
     unsigned attempts;
     struct tiers_range range;
-    bool reading;
-    unsigned char from[TIERS_KEY_BYTES_MAX + 1], end[TIERS_KEY_BYTES_MAX + 1];
+    bool reading, has_page;
+    struct grants *grants;  /* Those of the sight */
+    struct sight_part part; /* What is left of the part that is read */
+    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
 };
 
 /* Lives in the request's pool. Borrows the prefix. */
 struct tree *tree_new(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix);
-/* Calls `done` later, or answers the request. */
+/* Calls `done` later, never within this call, or answers the request. */
 void tree_read(struct tree *tree, struct request *request);
 /* Frees the rows. */
 void tree_clear(struct tree *tree);

@@ -4,13 +4,14 @@
  * for each. If one has changed meanwhile, nothing happens, and the work begins again, ATTEMPTS_MAX times at most.
  * Keys that are only set or deleted then soon go without a guard, so that rivals cannot starve the transaction.
  *
- * Failure: 409 with all operations that do not hold. */
+ * Failure: 409 with all operations that do not hold, or 403 if the caller lacks the right for one. */
 #include "api/consul/txn.h"
 
 #include "api/consul/answer.h"
 #include "api/consul/entry.h"
 #include "api/consul/poll.h"
 #include "api/consul/tree.h"
+#include "api/consul/txn_rights.h"
 #include "api/consul/txn_state.h"
 #include "http/respond.h"
 #include "watch/ranges.h"
@@ -29,6 +30,7 @@ struct txn {
     struct txn_ops body;
     struct txn_state state;
     unsigned attempts;
+    uint64_t version;     /* Of the grants that allow this attempt */
     size_t next_op, next; /* The tree and the key that are read */
     size_t bytes;         /* Of all that is read */
     size_t n_guards;      /* Before the changes, in the command */
@@ -135,15 +137,57 @@ static void range_fill(struct txn *txn, struct command_op *op)
     }
 }
 
-/* Returns their number: at most one for each operation. */
-static size_t guards_write(struct txn *txn, struct command_op *ops)
+/* One for each part of the tree that the caller may read, so that hidden keys disturb nothing. Returns their
+ * number. `ops` NULL: it only counts. */
+static size_t tree_guards_write(const struct tree *tree, h2o_mem_pool_t *pool,
+                                struct command_op *ops)
+{
+    struct sight_part part;
+    size_t n = 0, row = 0;
+
+    for (bool found = sight_part_first(&tree->sight, &part); found && n <= COMMAND_OPS_MAX;
+         found = sight_part_next(&tree->sight, &part), n++) {
+        if (ops == NULL) {
+            continue;
+        }
+        const size_t first = row;
+        while (row < tree->n &&
+               (part.to_len == 0 || entry_keys_compare(tree->rows[row].key, tree->rows[row].key_len,
+                                                       part.to, part.to_len) < 0)) {
+            row++;
+        }
+        ops[n] = (struct command_op){.type = COMMAND_OP_GUARD_RANGE,
+                                     .key = h2o_strdup(pool, (char *)part.from, part.from_len).base,
+                                     .key_len = part.from_len > 0 ? part.from_len : 1,
+                                     .value = h2o_strdup(pool, (char *)part.to, part.to_len).base,
+                                     .value_len = part.to_len,
+                                     .flags = row - first,
+                                     .expires_ms = tree->revision};
+    }
+    return n;
+}
+
+/* The most that guards_write() writes, or a number above COMMAND_OPS_MAX. */
+static size_t guards_count(const struct txn *txn)
+{
+    size_t n = txn->state.n_keys;
+
+    for (size_t i = 0; i < txn->body.n && n <= COMMAND_OPS_MAX; i++) {
+        const struct tree *tree = txn->body.ops[i].tree;
+        n += tree != NULL ? tree_guards_write(tree, NULL, NULL) : 0;
+    }
+    return n;
+}
+
+/* Returns their number. */
+static size_t guards_write(struct txn *txn, h2o_mem_pool_t *pool, struct command_op *ops)
 {
     const struct txn_state *state = &txn->state;
     size_t n = 0;
 
     for (size_t i = 0; i < state->n_keys; i++) {
         const struct txn_key *key = &state->keys[i];
-        if (!key->is_blind || !state->overwrites) {
+        if (!key->is_blind || !(state->overwrites || key->is_hidden)) {
             ops[n++] = (struct command_op){
                 .type = COMMAND_OP_GUARD,
                 .options = COMMAND_GUARD(COMMAND_MOD_REVISION, COMMAND_EQUAL),
@@ -155,12 +199,7 @@ static size_t guards_write(struct txn *txn, struct command_op *ops)
     for (size_t i = 0; i < txn->body.n; i++) {
         const struct txn_op *op = &txn->body.ops[i];
         if (op->tree != NULL) {
-            ops[n] = (struct command_op){.type = COMMAND_OP_GUARD_RANGE,
-                                         .key = op->key,
-                                         .key_len = op->key_len,
-                                         .flags = op->tree->n,
-                                         .expires_ms = op->tree->revision};
-            range_fill(txn, &ops[n++]);
+            n += tree_guards_write(op->tree, pool, ops + n);
         }
     }
     return n;
@@ -169,9 +208,23 @@ static size_t guards_write(struct txn *txn, struct command_op *ops)
 static void changes_submit(struct txn *txn)
 {
     const struct txn_state *state = &txn->state;
-    struct command_op *ops = calloc(txn->body.n + state->n_changes + 1, sizeof(*ops));
+    struct loop *loop = txn->request->loop;
+    const size_t n_guards = guards_count(txn);
+
+    if (n_guards > COMMAND_OPS_MAX) {
+        answer_text(request_take(txn->request), loop, 413,
+                    "The caller's grants divide the trees into too many parts: read fewer trees");
+        return;
+    }
+    if (n_guards + state->n_changes == 0) {
+        succeed(txn, txn->poll.applied); /* Trees of which the caller may read nothing */
+        return;
+    }
+    struct command_op *ops = calloc(n_guards + state->n_changes, sizeof(*ops));
     struct replica_operation *operation = NULL;
-    size_t n = txn->n_guards = ops != NULL ? guards_write(txn, ops) : 0;
+    h2o_mem_pool_t pool;
+    h2o_mem_init_pool(&pool);
+    size_t n = txn->n_guards = ops != NULL ? guards_write(txn, &pool, ops) : 0;
 
     for (size_t i = 0; ops != NULL && i < state->n_changes; i++) {
         ops[n] = state->changes[i];
@@ -184,6 +237,7 @@ static void changes_submit(struct txn *txn)
         operation = replica_command_new(COMMAND_TXN, ops, n);
     }
     free(ops);
+    h2o_mem_clear_pool(&pool);
     if (operation != NULL) {
         operation->forward = true;
     }
@@ -206,6 +260,13 @@ static void keys_known(struct txn *txn)
 {
     struct loop *loop = txn->request->loop;
 
+    if (loop_grants(loop)->version != txn->version) { /* It may have read what came later */
+        txn_begin(txn->request);
+        return;
+    }
+    if (!txn_may_lock(txn->request, &txn->state)) {
+        return;
+    }
     txn->state.overwrites = txn->attempts >= ATTEMPTS_GUARDED;
     txn_state_work_out(&txn->state);
     if (txn->state.errors.n > 0 || txn->state.errors.failed) {
@@ -259,6 +320,10 @@ static void keys_read(struct txn *txn)
     txn->looping = txn->answered = true;
     while (txn->next < txn->state.n_keys && txn->bytes <= TREE_BYTES_MAX) {
         const struct txn_key *key = &txn->state.keys[txn->next];
+        if (key->is_blind && key->is_hidden) {
+            key_known(txn, NULL);
+            continue;
+        }
         request->key = key->key;
         request->key_len = key->key_len;
         txn->answered = false;
@@ -313,7 +378,10 @@ static void txn_begin(struct request *request)
     request->read_replied = key_replied;
     records_release(txn);
     txn->next_op = txn->next = txn->bytes = 0;
-    trees_read(txn);
+    txn->version = loop_grants(request->loop)->version;
+    if (txn_may(request, &txn->state)) {
+        trees_read(txn);
+    }
 }
 
 /* ---- The request ---- */

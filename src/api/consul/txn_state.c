@@ -72,11 +72,16 @@ static void change_add(struct txn_state *state, const struct txn_op *op, enum co
                             .lease = type == COMMAND_OP_PUT || !has_value ? 0 : op->lease};
 }
 
+static bool overwrites(const struct txn_state *state, const struct txn_op *op)
+{
+    return state->overwrites || state->keys[op->at].is_hidden;
+}
+
 /* A value that changes nothing is not written. */
 static void set(struct txn_state *state, const struct txn_op *op, struct tiers_row *now,
                 enum command_op_type type)
 {
-    if (type == COMMAND_OP_PUT && !state->overwrites && exists(now) &&
+    if (type == COMMAND_OP_PUT && !overwrites(state, op) && exists(now) &&
         now->meta.flags == op->flags && now->value_len == op->value_len &&
         memcmp(now->value, op->value, op->value_len) == 0) {
         return;
@@ -97,7 +102,7 @@ static void set(struct txn_state *state, const struct txn_op *op, struct tiers_r
 
 static void delete_one(struct txn_state *state, const struct txn_op *op, struct tiers_row *now)
 {
-    if (exists(now) || state->overwrites) {
+    if (exists(now) || overwrites(state, op)) {
         change_add(state, op, COMMAND_OP_DELETE);
     }
     row_delete(now);
@@ -243,7 +248,8 @@ static void tree_get(struct txn_state *state, const struct txn_op *op)
                         : entry_keys_compare(tree->rows[r].key, tree->rows[r].key_len,
                                              state->keys[k].key, state->keys[k].key_len);
         const struct tiers_row *row = order < 0 ? &tree->rows[r] : &state->keys[k].now;
-        if (exists(row) && is_below(row->key, row->key_len, op)) {
+        if (exists(row) && is_below(row->key, row->key_len, op) &&
+            (order < 0 || !state->keys[k].is_hidden)) {
             result_add(state, *row, true);
         }
         r += order <= 0;
@@ -261,7 +267,8 @@ static void key_work_out(struct txn_state *state, const struct txn_op *op)
         return;
     }
     carry_out(state, op, now);
-    if (op->verb != TXN_DELETE && op->verb != TXN_DELETE_CAS && op->verb != TXN_CHECK_NOT_EXISTS) {
+    if (op->verb != TXN_DELETE && op->verb != TXN_DELETE_CAS && op->verb != TXN_CHECK_NOT_EXISTS &&
+        !state->keys[op->at].is_hidden) {
         result_add(state, *now, op->verb == TXN_GET || op->verb == TXN_GET_OR_EMPTY);
     }
 }

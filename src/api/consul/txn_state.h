@@ -15,7 +15,9 @@ struct txn_key {
     size_t key_len;
     const struct tiers_record *record; /* As it was read; NULL: there was none */
     bool is_blind;                     /* It is only set and deleted, whatever it was */
-    struct tiers_row now;              /* After the operations so far; mod_revision 0: absent */
+    bool
+        is_hidden; /* The caller may not read it: it has no results, and no write of it is left out */
+    struct tiers_row now; /* After the operations so far; mod_revision 0: absent */
 };
 
 struct txn_state {

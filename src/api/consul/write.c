@@ -4,6 +4,8 @@
  * differs, the write carries a guard that the key is still as it was read; otherwise the comparison is repeated,
  * ATTEMPTS_MAX times at most. If it is equal, the leader confirms that this is the present value.
  *
+ * A caller that may not read the key always writes: the index must not tell whether it has guessed the value.
+ *
  * Conditions and locks are checked by the state machine, so that their answers are final. */
 #include "api/consul/answer.h"
 #include "api/consul/entry.h"
@@ -12,6 +14,7 @@
 #include "api/consul/query.h"
 #include "api/consul/session_id.h"
 #include "base/metrics.h"
+#include "http/caller.h"
 #include "http/guard_body.h"
 #include "watch/ranges.h"
 
@@ -29,6 +32,8 @@ struct write {
     uint64_t cas;
     h2o_iovec_t session;
     bool acquires;
+    bool only_locks;    /* The caller may lock the key, but not write it */
+    uint64_t seen;      /* The key's revision when it was read */
     uint64_t lease;     /* Of the session; 0: there can be none */
     uint64_t unchanged; /* The key is as the client wants it, at this revision; or 0 */
     unsigned attempts;
@@ -148,6 +153,26 @@ static void confirmed(struct request *request, const struct replica_operation *o
 
 static void lock_submit(struct request *request);
 
+/* A lock writes the value. So RIGHT_LOCK alone takes no key that holds data. */
+static void data_refuse(struct request *request)
+{
+    struct write *write = request->own;
+    struct loop *loop = request->loop;
+
+    if (!write->is_confirmed) {
+        request_submit_consistent(request, confirmed);
+        return;
+    }
+    const enum verdict verdict =
+        caller_check(loop, request->caller, RIGHT_WRITE, scope_key(request->key, request->key_len));
+    if (verdict == VERDICT_ALLOWED) {
+        write->only_locks = false;
+        lock_submit(request);
+    } else {
+        caller_refuse(request_take(request), loop, verdict, RIGHT_WRITE);
+    }
+}
+
 /* A value that cannot be read counts as different: the write replaces it. */
 static void present_read(struct request *request, int status, const struct tiers_record *record)
 {
@@ -158,6 +183,7 @@ static void present_read(struct request *request, int status, const struct tiers
                               write->value.len) &&
                     (!write->has_cas || write->cas == revision) &&
                     (!write->acquires || entry_of_record(record).claims.holder == write->lease);
+    bool is_data = status == 0 && entry_is_data(record);
 
     if (status == 0) {
         tiers_record_release(record);
@@ -165,7 +191,10 @@ static void present_read(struct request *request, int status, const struct tiers
         write->attempts = ATTEMPTS_MAX;
     }
     write->unchanged = is_equal ? revision : 0;
-    if (write->acquires) {
+    write->seen = revision;
+    if (write->only_locks && is_data) {
+        data_refuse(request);
+    } else if (write->acquires) {
         lock_submit(request);
     } else if (!is_equal) {
         put_submit(request, revision);
@@ -251,6 +280,18 @@ static void hold_checked(struct request *request, const struct replica_operation
     }
 }
 
+static void guarded_acquired(struct request *request, const struct replica_operation *operation)
+{
+    struct write *write = request->own;
+
+    if (operation->status == REPLICA_REFUSED && operation->refused_at == 0 &&
+        ++write->attempts < ATTEMPTS_MAX) {
+        request_read(request);
+    } else {
+        acquired(request, operation);
+    }
+}
+
 /* A holder that changes nothing wakes nobody. Only the state machine knows that its session lasts. */
 static void lock_submit(struct request *request)
 {
@@ -260,6 +301,10 @@ static void lock_submit(struct request *request)
         struct command_op ops[] = {guard(request, write->unchanged), guard(request, write->lease)};
         ops[1].options = COMMAND_GUARD(COMMAND_HOLDER, COMMAND_EQUAL);
         submit(request, COMMAND_TXN, ops, 2, hold_checked);
+    } else if (write->only_locks) {
+        const struct command_op ops[] = {guard(request, write->seen),
+                                         lock_op(request, COMMAND_OP_LOCK)};
+        submit(request, COMMAND_TXN, ops, 2, guarded_acquired);
     } else {
         const struct command_op op = lock_op(request, COMMAND_OP_LOCK);
         submit(request, COMMAND_TXN, &op, 1, acquired);
@@ -291,24 +336,31 @@ static void lock_change(struct request *request)
 
 /* ---- Requests ---- */
 
+/* The message has only these parameters: another one may be a token. */
 static bool conditions_agree(h2o_req_t *req, struct loop *loop, const char *const names[3])
 {
     size_t n = 0;
-    char text[256];
+    char text[256] = "Conflicting flags:";
 
     for (size_t i = 0; i < 3 && names[i] != NULL; i++) {
-        n += query_has(req, names[i]);
+        const h2o_iovec_t value = query_value(req, names[i]);
+        if (value.base != NULL) {
+            const size_t used = strlen(text);
+            snprintf(text + used, sizeof(text) - used, "%c%s%s%.64s", n++ == 0 ? ' ' : '&',
+                     names[i], value.len > 0 ? "=" : "", value.base);
+        }
     }
-    if (n <= 1) {
-        return true;
+    if (n > 1) {
+        answer_text(req, loop, 400, text);
     }
-    snprintf(text, sizeof(text), "Conflicting flags: %.*s",
-             (int)(req->path.len - req->query_at - 1) < 200
-                 ? (int)(req->path.len - req->query_at - 1)
-                 : 200,
-             req->path.base + req->query_at + 1);
-    answer_text(req, loop, 400, text);
-    return false;
+    return n <= 1;
+}
+
+/* A condition tells of the key. False: the request was answered. */
+static bool write_may(h2o_req_t *req, struct loop *loop, unsigned right, struct scope scope)
+{
+    return caller_may(req, loop, right, scope) &&
+           (!query_has(req, "cas") || caller_may(req, loop, RIGHT_READ, scope));
 }
 
 static bool value_fits(h2o_req_t *req, struct loop *loop)
@@ -347,12 +399,18 @@ void kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     bool acquires = query_has(req, "acquire"), releases = query_has(req, "release");
     struct write write = {
         .value = req->entity, .acquires = acquires, .has_cas = query_has(req, "cas")};
+    const struct scope scope = scope_key(key.base, key.len);
     struct request *request;
 
-    if (!query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
+    if (!write_may(req, loop, acquires || releases ? RIGHT_LOCK : RIGHT_WRITE, scope) ||
+        !query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
         !query_number(req, loop, "flags", &write.flags) ||
         !query_number(req, loop, "cas", &write.cas) || !value_fits(req, loop)) {
         return;
+    }
+    write.only_locks = acquires && !caller_has(loop, caller_of(req), RIGHT_WRITE, scope);
+    if (!acquires && !caller_has(loop, caller_of(req), RIGHT_READ, scope)) {
+        write.attempts = ATTEMPTS_MAX;
     }
     write.is_confirmed = replica_is_leader(loop->server->options.replica);
     write.session = query_value(req, acquires ? "acquire" : "release");
@@ -364,6 +422,8 @@ void kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     }
     if (acquires || releases) {
         lock_change(request);
+    } else if (write.attempts == ATTEMPTS_MAX) {
+        put_submit(request, 0);
     } else {
         request_read(request);
     }
@@ -391,24 +451,29 @@ static void range_deleted(struct request *request, const struct replica_operatio
 
 void kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 {
-    static const char *const conditions[] = {"recurse", "cas", NULL};
+    static const char *const conditions[] = {"cas", "recurse", NULL};
     static const char first_key[1] = "";
     struct write write = {.has_cas = query_has(req, "cas")};
     unsigned char end[TIERS_KEY_BYTES_MAX + 1];
     struct command_op ops[2] = {0};
+    const bool recurses = query_has(req, "recurse");
+    const size_t end_len = recurses ? range_prefix_end(key.base, key.len, end) : 0;
     struct request *request;
 
-    if (!query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
+    if (!write_may(req, loop, RIGHT_WRITE,
+                   recurses ? scope_keys(key.base, key.len, end, end_len)
+                            : scope_key(key.base, key.len)) ||
+        !query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
         !query_number(req, loop, "cas", &write.cas) ||
         (request = write_new(req, loop, key, &write)) == NULL) {
         return;
     }
     ops[0] = guard(request, write.cas);
     ops[1] = (struct command_op){.type = COMMAND_OP_DELETE, .key = key.base, .key_len = key.len};
-    if (query_has(req, "recurse")) {
+    if (recurses) {
         ops[1].type = COMMAND_OP_DELETE_RANGE;
         ops[1].value = end;
-        ops[1].value_len = range_prefix_end(key.base, key.len, end);
+        ops[1].value_len = end_len;
         if (key.len == 0) {
             ops[1].key = first_key;
             ops[1].key_len = 1;

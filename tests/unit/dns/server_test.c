@@ -1,6 +1,7 @@
 /* The server's sockets and its thread, with services in a table. */
 #include "dns/server.h"
 
+#include "lib/hosts.h"
 #include "lib/test.h"
 #include "lib/wait.h"
 #include "unit/dns/ask.h"
@@ -78,12 +79,41 @@ static void queries_that_come_together_are_answered_in_order(void **state)
     dns_server_stop(server);
 }
 
+/* All addresses are safe to listen on only in the test's own network. */
 static void the_address_that_was_asked_answers(void **state)
 {
+    if (hosts_count() == 0) {
+        skip();
+    }
     struct dns_server *server = server_start("0.0.0.0:0");
     const int udp = connect_to(server, SOCK_DGRAM, "127.0.0.2");
     assert_string_equal(ask_udp(udp, "v1.web.service.consul", ns_t_a), V1);
     close(udp);
+    dns_server_stop(server);
+}
+
+static void expect_inner(const struct dns_server *server, const char *address, const char *status)
+{
+    const int udp = connect_to(server, SOCK_DGRAM, address);
+    const int tcp = connect_to(server, SOCK_STREAM, address);
+    assert_non_null(strstr(ask_udp(udp, "inner.service.consul", ns_t_a), status));
+    send_tcp(tcp, "inner.service.consul", ns_t_a);
+    assert_non_null(strstr(receive_tcp(tcp), status));
+    close(udp);
+    close(tcp);
+}
+
+static void queries_of_this_machine_are_told_from_others(void **state)
+{
+    if (hosts_count() == 0) {
+        skip();
+    }
+    hosts_enter(0);
+    struct dns_server *server = server_start("0.0.0.0:0");
+    expect_inner(server, "127.0.0.1", "NOERROR");
+    expect_inner(server, hosts_address(0), "NOERROR");
+    hosts_leave();
+    expect_inner(server, hosts_address(0), "NXDOMAIN");
     dns_server_stop(server);
 }
 
@@ -124,8 +154,10 @@ int main(void)
         cmocka_unit_test(tcp_answers_what_udp_has_no_room_for),
         cmocka_unit_test(queries_that_come_together_are_answered_in_order),
         cmocka_unit_test(the_address_that_was_asked_answers),
+        cmocka_unit_test(queries_of_this_machine_are_told_from_others),
         cmocka_unit_test(clients_that_only_connect_make_room_for_others),
         cmocka_unit_test(a_port_in_use_is_refused),
     };
+    (void)hosts_open(1);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

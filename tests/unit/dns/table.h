@@ -100,10 +100,11 @@ static inline int table_big(struct dns_instance *ret_instances)
     return TABLE_BIG;
 }
 
-static inline int table_find(void *context, const struct dns_question *question,
+static inline int table_find(void *context, const struct dns_question *question, bool is_local,
                              struct dns_instance *ret_instances)
 {
-    const char *name = question->name;
+    /* Only this machine finds the service "inner", which is another name of "web". */
+    const char *name = is_local && strcmp(question->name, "inner") == 0 ? "web" : question->name;
     int n = strcmp(name, "big") == 0 ? table_big(ret_instances) : 0;
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
         if (question->subject == DNS_SUBJECT_NODE
@@ -121,7 +122,7 @@ static const struct dns_names table_names = {.datacenter = "dc1", .find = table_
 static inline size_t table_answer(const uint8_t *query, size_t n, bool by_udp,
                                   uint8_t *ret_response)
 {
-    return dns_answer(&table_names, query, n, by_udp, ret_response);
+    return dns_answer(&table_names, query, n, by_udp, true, ret_response);
 }
 
 #endif

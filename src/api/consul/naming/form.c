@@ -4,6 +4,7 @@
 #include "api/consul/duration.h"
 #include "base/utf8.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -52,7 +53,7 @@ void form_step(struct form *form, enum naming_verb verb, const struct naming_ite
     } else if (n > NAMING_ITEM_BYTES_MAX) {
         form_fail(form, 413, "A node, service or check is too large: the limit is %d bytes",
                   NAMING_ITEM_BYTES_MAX);
-    } else if (form->steps.size == STEPS_MAX) {
+    } else if (form->steps.size == STEPS_MAX && (item->flags & NAMING_LIMIT) == 0) {
         form_fail(form, 400, "A request has at most %d checks", NAMING_CHECKS_MAX);
     }
     if (form->status != 0) {
@@ -69,6 +70,22 @@ void form_step(struct form *form, enum naming_verb verb, const struct naming_ite
                             .key_len = 1,
                             .value = bytes + 1,
                             .value_len = n};
+}
+
+enum naming_verb form_step_verb(const struct form *form, size_t step)
+{
+    assert(step < form->steps.size);
+    return *(const unsigned char *)form->steps.entries[step].key;
+}
+
+struct naming_item form_step_item(const struct form *form, size_t step)
+{
+    struct naming_item item = {
+        .node = "", .id = "", .name = "", .address = "", .service = "", .output = ""};
+    assert(step < form->steps.size);
+    const struct command_op *op = &form->steps.entries[step];
+    (void)naming_item_decode(op->value, op->value_len, &item);
+    return item;
 }
 
 const char *form_output(struct form *form, const char *text)

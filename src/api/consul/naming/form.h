@@ -25,6 +25,8 @@ void form_fail(struct form *form, int status, const char *format, ...)
 const char *form_print(struct form *form, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void form_step(struct form *form, enum naming_verb verb, const struct naming_item *item);
+enum naming_verb form_step_verb(const struct form *form, size_t step);
+struct naming_item form_step_item(const struct form *form, size_t step);
 /* Makes any text UTF-8, and cuts it to about FORM_OUTPUT_BYTES_MAX. */
 const char *form_output(struct form *form, const char *text);
 

@@ -72,10 +72,17 @@ static struct memo *memo_find(const struct memo_question *question, uint64_t rev
     key_add(&key, query->id, query->id != NULL);
     key_add(&key, query->tags.first, query->tags.n);
     key_add(&key, query->node_meta.first, query->node_meta.n);
+    if (query->filter != NULL) {
+        const struct services_reader *reader = &question->reader;
+        const struct client_identity *identity = reader->identity;
+        const uint64_t state[] = {reader->grants->version, identity->kind,
+                                  identity_holds(reader->grants, identity)};
+        text_add(&key, (const char *)state, sizeof(state));
+        key_add(&key, identity->name, 1);
+    }
     struct memo *memos = key.failed ? NULL : memos_of_thread();
     struct memo *memo = memos != NULL ? &memos[XXH3_64bits(key.bytes, key.n) % MEMOS] : NULL;
-    const uint64_t stamp =
-        naming_registry_stamp(question->registry, naming_topic(query->subject, query->name));
+    const uint64_t stamp = naming_registry_stamp(question->registry, naming_topic_of_query(query));
     if (memo == NULL || (stamp <= memo->revision && memo->key.n == key.n &&
                          memcmp(memo->key.bytes, key.bytes, key.n) == 0)) {
         free(key.bytes);

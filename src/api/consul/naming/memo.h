@@ -1,17 +1,21 @@
 /* The latest answers of this thread. After a change, all clients of a service ask the same question:
  * only the first of them walks through the catalog.
  *
+ * A filtered answer serves only the same user, as long as the grants stay.
+ *
  * A thread keeps 16 answers of up to 1 MiB, until it ends. It must serve one registry only. */
 #ifndef TIERKV_API_CONSUL_NAMING_MEMO_H
 #define TIERKV_API_CONSUL_NAMING_MEMO_H
 
 #include "api/consul/naming/render.h"
 #include "naming/registry.h"
+#include "security/services.h"
 
 struct memo_question {
     struct naming_registry *registry;
     struct naming_query query;
     enum render_shape shape;
+    struct services_reader reader; /* Has the query's filter, if there is one */
 };
 
 /* As naming_fingerprint() and render_answer(). `catalog` and `revision` are the last that this thread has

@@ -20,8 +20,32 @@ struct reading {
     struct poll poll; /* First */
     struct form form;
     struct memo_question asked;
+    struct loop *loop;
+    const struct caller *caller;
     uint64_t fingerprint; /* Of what the client has */
+    uint64_t sight;       /* Fingerprint of the services that it could read then */
 };
+
+/* Takes the catalog, then the grants: they are at least as new. The filter is valid until the loop next asks
+ * for its grants. Returns the revision. */
+static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret_catalog)
+{
+    struct memo_question *asked = &reading->asked;
+    const uint64_t revision = naming_registry_read(asked->registry, ret_catalog);
+    asked->query.filter = services_filter(loop_grants(reading->loop), &reading->caller->identity,
+                                          &asked->query, &asked->reader);
+    return revision;
+}
+
+/* 0: nothing of the answer is hidden. */
+static uint64_t sight_of(const struct reading *reading)
+{
+    const struct services_reader *reader = &reading->asked.reader;
+    const struct sight sight = {reader->grants, reader->identity, SERVICES_ALL};
+    return reading->asked.query.filter == NULL               ? 0
+           : naming_is_of_one_service(&reading->asked.query) ? 1
+                                                             : sight_fingerprint(&sight) | 1;
+}
 
 /* ---- Answers ---- */
 
@@ -32,6 +56,9 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
     struct text json =
         memo_answer(&reading->asked, catalog, revision, loop->server->options.datacenter);
     answer_add_index(req, loop, index);
+    if (reading->asked.query.filter != NULL) {
+        answer_add_filtered(req);
+    }
     if (json.n > RENDER_BYTES_MAX) {
         form_fail(form, 500, "The answer is too large: ask for one service or one node");
     } else if (json.n == 0 && !json.failed) {
@@ -57,10 +84,11 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
 
 static bool is_news(void *context)
 {
-    const struct reading *reading = context;
+    struct reading *reading = context;
     struct naming_catalog catalog;
-    const uint64_t revision = naming_registry_read(reading->asked.registry, &catalog);
+    const uint64_t revision = catalog_take(reading, &catalog);
     const bool differs =
+        sight_of(reading) != reading->sight ||
         memo_fingerprint(&reading->asked, &catalog, revision) != reading->fingerprint;
     naming_catalog_free(&catalog);
     return differs;
@@ -76,16 +104,11 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
         return;
     }
     struct naming_catalog catalog;
-    const uint64_t revision = naming_registry_read(reading->asked.registry, &catalog);
+    const uint64_t revision = catalog_take(reading, &catalog);
     const uint64_t index = reading->poll.options.index;
     answer_send(reading, req, loop, &catalog, revision,
                 end == TOPIC_UNCHANGED && index != 0 ? index : revision);
     naming_catalog_free(&catalog);
-}
-
-static uint32_t topic_of(const struct reading *reading)
-{
-    return naming_topic(reading->asked.query.subject, reading->asked.query.name);
 }
 
 /* Whether the client has what the catalog of this revision answers, and wants to wait. */
@@ -99,7 +122,8 @@ static bool is_known(const struct reading *reading, h2o_req_t *req,
     }
     const uint64_t index = reading->poll.options.index;
     return index != 0 && index <= revision &&
-           naming_registry_stamp(reading->asked.registry, topic_of(reading)) <= index;
+           naming_registry_stamp(reading->asked.registry,
+                                 naming_topic_of_query(&reading->asked.query)) <= index;
 }
 
 static void catalog_read(struct request *request);
@@ -119,16 +143,19 @@ static void catalog_read(struct request *request)
     struct loop *loop = request->loop;
     struct query_read *options = &reading->poll.options;
     struct naming_catalog catalog;
-    const uint64_t revision = naming_registry_read(reading->asked.registry, &catalog);
+    const uint64_t revision = catalog_take(reading, &catalog);
     if (options->index > revision && options->level == URI_LEVEL_STALE) {
         /* This node lags, or the index is from another cluster: the leader can tell. */
         options->level = URI_LEVEL_CONSISTENT;
         request_submit_consistent(request, caught_up);
     } else if (is_known(reading, request->req, &catalog, revision)) {
         reading->fingerprint = memo_fingerprint(&reading->asked, &catalog, revision);
-        const struct topic_wait wait = {.topic = topic_of(reading),
+        reading->sight = sight_of(reading);
+        const struct topic_wait wait = {.topic = naming_topic_of_query(&reading->asked.query),
                                         .after = revision,
                                         .until_ms = reading->poll.until_ms,
+                                        .rights = RIGHT_READ,
+                                        .space = GRANT_SERVICES,
                                         .is_news = is_news,
                                         .ended = wait_ended,
                                         .context = reading};
@@ -199,9 +226,12 @@ void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
                  enum render_shape shape)
 {
     struct reading *reading = h2o_mem_alloc_pool(&req->pool, sizeof(*reading));
-    *reading = (struct reading){.poll = {.read = catalog_read, .reads_first = true},
-                                .form.pool = &req->pool,
-                                .asked = {loop->server->options.naming, query, shape}};
+    *reading = (struct reading){
+        .poll = {.read = catalog_read, .reads_first = true},
+        .form.pool = &req->pool,
+        .asked = {.registry = loop->server->options.naming, .query = query, .shape = shape},
+        .loop = loop,
+        .caller = caller_of(req)};
     conditions_read(&reading->form, req, &reading->asked.query);
     if (reading->form.status != 0) {
         answer_text(req, loop, reading->form.status, reading->form.error);

@@ -296,7 +296,7 @@ struct text render_answer(const struct naming_catalog *catalog, const struct nam
                         .by_id = *shapes[shape].begin == '{',
                         .names = shape == RENDER_NAMES ? json_object() : NULL};
     if (shape == RENDER_NODE || shape == RENDER_NODE_WITH_LIST) {
-        const struct naming_item *node = naming_find(catalog, NAMING_NODES, query->name, NULL);
+        const struct naming_item *node = naming_node_shown(catalog, query->filter, query->name);
         if (node == NULL) {
             put(&page, "null");
             return page.json;

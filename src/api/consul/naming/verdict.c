@@ -6,6 +6,7 @@
 #include "api/consul/naming/writes.h"
 #include "api/consul/poll.h"
 #include "naming/registry.h"
+#include "security/services.h"
 
 #include <stdlib.h>
 
@@ -61,11 +62,12 @@ static void verdict_read(struct request *request)
     h2o_req_t *req = request_take(request);
     const char *node = naming_agent(req);
     const bool is_id = verdict->is_id;
-    const struct naming_query query = {.subject =
-                                           is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,
-                                       .name = is_id ? node : verdict->service,
-                                       .id = is_id ? verdict->service : node};
+    struct naming_query query = {.subject = is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,
+                                 .name = is_id ? node : verdict->service,
+                                 .id = is_id ? verdict->service : node};
     naming_registry_read(loop->server->options.naming, &verdict->catalog);
+    struct services_reader reader;
+    query.filter = services_filter(loop_grants(loop), &caller_of(req)->identity, &query, &reader);
     naming_select(&verdict->catalog, &query, instance_judge, verdict);
     const bool is_text = wants_text(req) || (is_id && verdict->text == NULL);
     struct text json = {0};

@@ -6,16 +6,21 @@
 #include "api/consul/naming/writes.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/naming/permit.h"
 #include "api/consul/naming/registration.h"
 #include "api/consul/query.h"
+#include "http/caller.h"
 #include "naming/registry.h"
 
 #include <arpa/inet.h>
-#include <assert.h>
+
+#define ATTEMPTS_MAX 8
 
 /* In the request's pool. */
 struct writing {
     struct form form;
+    size_t n_steps; /* Without the one that permit_steps() adds */
+    unsigned attempts;
     bool says_true;
     bool is_current; /* This node has applied all that was committed when the request came */
     /* Of a session */
@@ -45,18 +50,9 @@ const char *naming_agent(h2o_req_t *req)
                                      : inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
 }
 
-static struct naming_item step_item(const struct form *form, size_t step)
-{
-    struct naming_item item = {.node = "", .id = "", .service = ""};
-    assert(step < form->steps.size);
-    const struct command_op *op = &form->steps.entries[step];
-    (void)naming_item_decode(op->value, op->value_len, &item);
-    return item;
-}
-
 static void refusal_explain(struct form *form, size_t step, enum naming_refusal refusal)
 {
-    const struct naming_item item = step_item(form, step);
+    const struct naming_item item = form_step_item(form, step);
     switch (refusal) {
     case NAMING_NO_NODE:
         form_fail(form, 500, "Missing node registration");
@@ -87,6 +83,9 @@ static void refusal_explain(struct form *form, size_t step, enum naming_refusal 
     case NAMING_FULL:
         form_fail(form, 500, "The catalog is full: it takes at most %d MiB",
                   (int)(NAMING_BYTES_MAX >> 20));
+        break;
+    case NAMING_BEYOND_LIMIT:
+        form_fail(form, 500, "The services of the node change too often: try again");
         break;
     default:
         form_fail(form, 400, "Invalid registration");
@@ -129,9 +128,16 @@ static void writing_finish(struct request *request)
     }
 }
 
+static void writing_begin(struct request *request);
+
 static void steps_applied(struct request *request, const struct replica_operation *operation)
 {
     struct writing *writing = request->own;
+    if (operation->status == REPLICA_REFUSED && operation->present == NAMING_BEYOND_LIMIT &&
+        ++writing->attempts < ATTEMPTS_MAX) {
+        writing_begin(request); /* This node has applied what came in between */
+        return;
+    }
     if (operation->status == REPLICA_REFUSED) {
         refusal_explain(&writing->form, operation->refused_at,
                         (enum naming_refusal)operation->present);
@@ -156,8 +162,6 @@ static void steps_submit(struct request *request)
 
 /* ---- Heartbeats ---- */
 
-static void heartbeat_take(struct request *request);
-
 static void timer_renewed(struct request *request, const struct replica_operation *operation)
 {
     if (operation->status == REPLICA_NO_LEASE) {
@@ -176,16 +180,14 @@ static void state_confirmed(struct request *request, const struct replica_operat
         return;
     }
     ((struct writing *)request->own)->is_current = true;
-    heartbeat_take(request);
+    writing_begin(request);
 }
 
-static void heartbeat_take(struct request *request)
+static void heartbeat_take(struct request *request, const struct naming_catalog *catalog)
 {
     struct writing *writing = request->own;
-    const struct naming_item report = step_item(&writing->form, 0);
-    struct naming_catalog catalog;
-    naming_registry_read(request->loop->server->options.naming, &catalog);
-    const struct naming_item *check = naming_find(&catalog, NAMING_CHECKS, report.node, report.id);
+    const struct naming_item report = form_step_item(&writing->form, 0);
+    const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, report.node, report.id);
     const bool has_ttl = check != NULL && check->ttl_ms != 0;
     if (has_ttl && check->status != report.status) {
         steps_submit(request);
@@ -200,10 +202,53 @@ static void heartbeat_take(struct request *request)
         }
         writing_finish(request);
     }
-    naming_catalog_free(&catalog);
 }
 
 /* ---- Requests ---- */
+
+static struct permit permit_of(const struct request *request)
+{
+    return (struct permit){.grants = loop_grants(request->loop),
+                           .identity = &request->caller->identity,
+                           .agent = naming_agent(request->req)};
+}
+
+/* False: the request was answered, or begins again later. */
+static bool writing_may(struct request *request, const struct naming_catalog *catalog)
+{
+    struct writing *writing = request->own;
+    struct loop *loop = request->loop;
+    writing->form.steps.size = writing->n_steps;
+    if (writing->form.status != 0 || caller_has(loop, request->caller, RIGHT_WRITE, SERVICES_ALL)) {
+        return true;
+    }
+    struct permit permit = permit_of(request);
+    if (permit_steps(&permit, catalog, &writing->form)) {
+        return true;
+    }
+    if (!writing->is_current) {
+        request_submit_consistent(request, state_confirmed);
+        return false;
+    }
+    const enum verdict verdict = caller_check(loop, request->caller, RIGHT_WRITE, permit.lacking);
+    caller_refuse(request_take(request), loop, verdict, RIGHT_WRITE);
+    return false;
+}
+
+static void writing_begin(struct request *request)
+{
+    const struct form *form = &((struct writing *)request->own)->form;
+    struct naming_catalog catalog;
+    naming_registry_read(request->loop->server->options.naming, &catalog);
+    if (writing_may(request, &catalog)) {
+        if (form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT) {
+            heartbeat_take(request, &catalog);
+        } else {
+            steps_submit(request);
+        }
+    }
+    naming_catalog_free(&catalog);
+}
 
 void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true)
 {
@@ -212,13 +257,22 @@ void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bo
         return;
     }
     struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
-    *writing = (struct writing){.form = *form, .says_true = says_true};
+    *writing = (struct writing){.form = *form, .n_steps = form->steps.size, .says_true = says_true};
     request->own = writing;
-    if (form->status == 0 && *(const unsigned char *)form->steps.entries[0].key == NAMING_REPORT) {
-        heartbeat_take(request);
-    } else {
-        steps_submit(request);
+    writing_begin(request);
+}
+
+/* A check that the caller may not read is refused as an absent one. */
+static void bonds_check(struct request *request, struct form *form)
+{
+    struct naming_catalog catalog;
+    naming_registry_read(request->loop->server->options.naming, &catalog);
+    const struct permit permit = permit_of(request);
+    const size_t step = permit_bonds(&permit, &catalog, form);
+    if (step != SIZE_MAX) {
+        refusal_explain(form, step, NAMING_NO_CHECK);
     }
+    naming_catalog_free(&catalog);
 }
 
 void naming_session_bind(struct request *request, uint64_t lease,
@@ -231,5 +285,8 @@ void naming_session_bind(struct request *request, uint64_t lease,
     request->own = writing;
     registration_of_session(&writing->form, form_parse(&writing->form, req->entity),
                             naming_agent(req), request->loop->server->options.name, lease);
+    if (writing->form.steps.size > 0) {
+        bonds_check(request, &writing->form);
+    }
     steps_submit(request);
 }

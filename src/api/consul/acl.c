@@ -1,0 +1,73 @@
+/* See acl.h. */
+#include "api/consul/acl.h"
+
+#include "api/consul/answer.h"
+#include "http/caller.h"
+#include "naming/item.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define DISABLED "ACL support disabled" /* With 401. Clients compare the text */
+
+void acl_other_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    if (loop_grants(loop)->users.n == 0) {
+        answer_text(req, loop, 401, DISABLED);
+    } else {
+        answer_text(req, loop, 400,
+                    "This server has no ACL API but GET /v1/acl/token/self: users, roles and "
+                    "tokens are managed by /users and /roles");
+    }
+}
+
+static json_t *self_json(const struct client_identity *identity, const struct grants_user *user)
+{
+    char accessor[NAMING_UUID_BYTES];
+    naming_uuid(identity->kind == IDENTITY_TOKEN ? identity->proof : 0, accessor);
+    json_t *roles = json_array();
+    for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
+        json_array_append_new(roles, json_pack("{s:s, s:s}", "ID", "", "Name", user->roles[i]));
+    }
+    return json_pack("{s:s, s:s, s:[], s:o, s:b}", "AccessorID", accessor, "Description",
+                     identity->name, "Policies", "Roles", roles, "Local", 0);
+}
+
+void acl_self_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    const struct client_identity *identity = &caller_of(req)->identity;
+    const struct grants *grants = loop_grants(loop);
+    if (grants->users.n == 0) {
+        answer_text(req, loop, 401, DISABLED);
+    } else if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"))) {
+        answer_not_allowed(req, loop, "GET");
+    } else if (identity->kind == IDENTITY_NONE || identity->kind == IDENTITY_WRONG) {
+        answer_text(req, loop, 403, "ACL not found"); /* Rights are not yet checked for it */
+    } else {
+        const struct grants_user *user =
+            identity->kind != IDENTITY_NODE ? grants_user(grants, identity->name) : NULL;
+        answer_value(req, loop, self_json(identity, user));
+    }
+}
+
+/* Consul refuses with 403 only. Its clients tell the reasons apart by the beginning of the text. */
+bool acl_answer_error(h2o_req_t *req, struct loop *loop, const char *code, const char *message)
+{
+    const bool is_unknown = strcmp(code, "unauthenticated") == 0;
+    if (strcmp(code, "too_many_logins") == 0) {
+        answer_text(req, loop, 429, message);
+    } else if (is_unknown && caller_of(req)->identity.kind != IDENTITY_NONE) {
+        answer_text(req, loop, 403, "ACL not found");
+    } else if (is_unknown && loop_grants(loop)->enabled) {
+        answer_text(req, loop, 403,
+                    "Permission denied: anonymous token lacks the right for this; send a token in "
+                    "X-Consul-Token");
+    } else if (is_unknown || strcmp(code, "forbidden") == 0) {
+        char text[512];
+        snprintf(text, sizeof(text), "Permission denied: %s", message);
+        answer_text(req, loop, 403, text);
+    } else {
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,171 @@
+/* See permit.h. */
+#include "api/consul/naming/permit.h"
+
+#include "naming/reach.h"
+
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+/* Of the names in the last step. A change of more services needs the right on all. */
+#define NAMES_BYTES_MAX 32768
+#define MEMBER_SERVICE  "consul"
+
+struct trial {
+    struct permit *permit;
+    struct naming_draft draft;
+    struct naming_item limit; /* Its tags are the services that are permitted so far */
+    size_t names_bytes;
+    char names[NAMES_BYTES_MAX];
+};
+
+static bool may_write(struct permit *permit, struct scope scope)
+{
+    permit->lacking = scope;
+    return authorize(permit->grants, permit->identity, RIGHT_WRITE, scope) == VERDICT_ALLOWED;
+}
+
+static bool service_permit(void *context, const char *service)
+{
+    struct trial *trial = context;
+    const size_t size = strlen(service) + 1;
+    if (*service == '\0' || naming_has_tag(&trial->limit, service)) {
+        return true; /* A step that only names an id has no name */
+    }
+    if (size > NAMES_BYTES_MAX - trial->names_bytes) {
+        trial->permit->lacking = SERVICES_ALL;
+        return false;
+    }
+    memcpy(trial->names + trial->names_bytes, service, size);
+    trial->names_bytes += size;
+    trial->limit.tags.n++;
+    return may_write(trial->permit, services_scope(service, trial->permit->name));
+}
+
+static bool is_address(const char *text)
+{
+    struct in6_addr address;
+    return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1;
+}
+
+/* The client with that address may register any service on this node later. The service then has the
+ * node's address and its checks. */
+static bool prepares_for_others(const struct trial *trial, const struct naming_item *item)
+{
+    const bool is_of_node = item->kind == NAMING_NODE
+                                ? strcasecmp(item->address, item->node) != 0
+                                : item->kind == NAMING_CHECK && *item->service == '\0';
+    return is_of_node && is_address(item->node) && strcmp(item->node, trial->permit->agent) != 0;
+}
+
+/* Members are not stored. So a step that seems to change nothing hides the member behind another node. */
+static bool hides_member(const struct trial *trial, const struct naming_item *item)
+{
+    const struct naming_item *service =
+        naming_find(&trial->draft.catalog, NAMING_SERVICES, item->node, MEMBER_SERVICE);
+    return item->kind == NAMING_NODE && (item->flags & NAMING_OF_AGENT) == 0 && service != NULL &&
+           strcmp(service->name, MEMBER_SERVICE) == 0;
+}
+
+/* What a step names needs the right even if it stays as it is. Only a node need not be one's own. */
+static bool step_permit(struct trial *trial, enum naming_verb verb, const struct naming_item *item)
+{
+    const struct naming_catalog *catalog = &trial->draft.catalog;
+    const struct naming_item *present = naming_find_same(catalog, item);
+    const bool registers =
+        verb == NAMING_SET || verb == NAMING_DEFINE || (verb == NAMING_ADD && present == NULL);
+    if (registers && prepares_for_others(trial, item) && !may_write(trial->permit, SERVICES_ALL)) {
+        return false;
+    }
+    if (item->kind == NAMING_NODE) {
+        return !hides_member(trial, item) || service_permit(trial, MEMBER_SERVICE);
+    }
+    return naming_reach_of_item(catalog, present, service_permit, trial) &&
+           (!registers || naming_reach_of_item(catalog, item, service_permit, trial));
+}
+
+static uint64_t timer_new(void *context)
+{
+    (void)context;
+    return NAMING_TIMER_FIRST;
+}
+
+static bool steps_try(struct trial *trial, const struct form *form)
+{
+    for (size_t i = 0; i < form->steps.size; i++) {
+        const struct naming_item item = form_step_item(form, i);
+        const enum naming_verb verb = form_step_verb(form, i);
+        if (*item.node == '\0') {
+            break; /* It is not valid */
+        }
+        if (!step_permit(trial, verb, &item)) {
+            return false;
+        }
+        const enum naming_refusal refusal = naming_draft_step(&trial->draft, verb, &item);
+        if (trial->draft.failed) {
+            return true;
+        }
+        if (refusal != NAMING_ACCEPTED) {
+            break; /* The state machine has the last word */
+        }
+    }
+    return naming_reach_of_draft(&trial->draft, service_permit, trial);
+}
+
+bool permit_steps(struct permit *permit, const struct naming_catalog *catalog, struct form *form)
+{
+    struct trial *trial = malloc(sizeof(*trial));
+    if (trial == NULL) {
+        form_fail(form, 500, "out of memory");
+        return true;
+    }
+    trial->permit = permit;
+    trial->draft =
+        (struct naming_draft){.catalog = naming_catalog_copy(catalog), .timer_new = timer_new};
+    trial->limit = (struct naming_item){
+        .kind = NAMING_NODE, .node = "*", .flags = NAMING_LIMIT, .tags.first = trial->names};
+    trial->names_bytes = 0;
+    const bool may = steps_try(trial, form);
+    if (trial->draft.failed) {
+        form_fail(form, 500, "out of memory");
+    } else if (may) {
+        form_step(form, NAMING_EXPECT, &trial->limit);
+    }
+    naming_draft_free(&trial->draft);
+    free(trial);
+    return may;
+}
+
+/* ---- Sessions ---- */
+
+static bool is_hidden(const struct naming_catalog *catalog, const struct naming_filter *filter,
+                      const struct naming_item *check)
+{
+    if (check == NULL || strcmp(check->id, NAMING_MEMBER_CHECK) == 0) {
+        return false; /* Sessions name this one by default */
+    }
+    const struct naming_item *service =
+        naming_find(catalog, NAMING_SERVICES, check->node, check->service);
+    return service != NULL ? !filter->shows(filter, service->name)
+                           : naming_node_shown(catalog, filter, check->node) == NULL;
+}
+
+size_t permit_bonds(const struct permit *permit, const struct naming_catalog *catalog,
+                    const struct form *form)
+{
+    const struct naming_query query = {.subject = NAMING_OF_CHECKS};
+    struct services_reader reader;
+    const struct naming_filter *filter =
+        services_filter(permit->grants, permit->identity, &query, &reader);
+    for (size_t i = 0; filter != NULL && i < form->steps.size; i++) {
+        const struct naming_item bond = form_step_item(form, i);
+        const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, bond.node, bond.id);
+        if (is_hidden(catalog, filter,
+                      check != NULL ? check
+                                    : naming_find(catalog, NAMING_CHECKS, bond.address, bond.id))) {
+            return i;
+        }
+    }
+    return SIZE_MAX;
+}

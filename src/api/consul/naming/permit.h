@@ -1,0 +1,29 @@
+/* Whether a caller may carry out the steps of a form.
+ *
+ * This node tries them on its own catalog, and checks the right on each service that they concern. The
+ * catalog may change before they are applied. So a last step lists these services, and the command is refused
+ * if it then concerns another one. Runs on the loop's thread. */
+#ifndef TIERKV_API_CONSUL_NAMING_PERMIT_H
+#define TIERKV_API_CONSUL_NAMING_PERMIT_H
+
+#include "api/consul/naming/form.h"
+#include "security/services.h"
+
+struct permit {
+    /* Set by the caller */
+    const struct grants *grants;
+    const struct client_identity *identity;
+    const char *agent; /* The client's address */
+    /* After a refusal: where the identity lacks RIGHT_WRITE */
+    struct scope lacking;
+    char name[NAMING_ID_BYTES_MAX];
+};
+
+/* True: it may, and the form has got that last step. */
+bool permit_steps(struct permit *permit, const struct naming_catalog *catalog, struct form *form);
+/* For the bonds of a session: the first step that names a check which the identity may not read.
+ * SIZE_MAX: none does. */
+size_t permit_bonds(const struct permit *permit, const struct naming_catalog *catalog,
+                    const struct form *form);
+
+#endif

@@ -1,0 +1,36 @@
+/* See reach.h. */
+#include "naming/reach.h"
+
+bool naming_reach_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
+                          naming_reach_visit visit, void *context)
+{
+    if (item == NULL || item->kind == NAMING_BOND) {
+        return true;
+    }
+    if (item->kind == NAMING_SERVICE) {
+        return visit(context, item->name);
+    }
+    struct naming_cursor cursor;
+    naming_seek(catalog, NAMING_SERVICES, item->node,
+                item->kind == NAMING_CHECK && *item->service != '\0' ? item->service : NULL,
+                &cursor);
+    for (const struct naming_item *service; (service = naming_next(&cursor)) != NULL;) {
+        if (!visit(context, service->name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A service that has left the catalog, or has got another name, is found by its own change. */
+bool naming_reach_of_draft(const struct naming_draft *draft, naming_reach_visit visit,
+                           void *context)
+{
+    for (size_t i = 0; i < draft->n_changes; i++) {
+        if (!naming_reach_of_item(&draft->catalog, draft->changes[i].before, visit, context) ||
+            !naming_reach_of_item(&draft->catalog, draft->changes[i].after, visit, context)) {
+            return false;
+        }
+    }
+    return true;
+}

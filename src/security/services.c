@@ -1,0 +1,38 @@
+/* See services.h. */
+#include "security/services.h"
+
+#include <ctype.h>
+#include <string.h>
+
+struct scope services_scope(const char *name, char lower[static NAMING_ID_BYTES_MAX])
+{
+    const size_t n = strnlen(name, NAMING_ID_BYTES_MAX);
+    for (size_t i = 0; i < n; i++) {
+        lower[i] = (char)tolower((unsigned char)name[i]);
+    }
+    return scope_service(lower, n);
+}
+
+static bool may_read(const struct services_reader *reader, struct scope scope)
+{
+    return authorize(reader->grants, reader->identity, RIGHT_READ, scope) == VERDICT_ALLOWED;
+}
+
+static bool shows(const struct naming_filter *filter, const char *service)
+{
+    char lower[NAMING_ID_BYTES_MAX];
+    return may_read((const struct services_reader *)filter,
+                    service != NULL ? services_scope(service, lower) : SERVICES_SOME);
+}
+
+const struct naming_filter *services_filter(const struct grants *grants,
+                                            const struct client_identity *identity,
+                                            const struct naming_query *query,
+                                            struct services_reader *ret_reader)
+{
+    *ret_reader = (struct services_reader){{shows}, grants, identity};
+    return may_read(ret_reader, SERVICES_ALL) ||
+                   (naming_is_of_one_service(query) && shows(&ret_reader->filter, query->name))
+               ? NULL
+               : &ret_reader->filter;
+}
