@@ -4,6 +4,7 @@
 
 #include "dns/question.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

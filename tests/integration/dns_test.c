@@ -109,10 +109,10 @@ static void queries_find_what_the_user_anonymous_may_read(void **state)
     expect_by_both("a.node.consul", "NXDOMAIN");
     expect_by_both("bare.node.consul", "NXDOMAIN");
 
-    rights_user(
-        &rights, "anonymous",
-        "{'grants':[{'service':'shop','allow':['read']},{'service':'alias','allow':['read']},"
-        "{'service':'vault','allow':['write']},{'prefix':'','allow':['read']}]}");
+    rights_do(&rights, "PUT", "/roles/public",
+              "{'grants':[{'service':'shop','allow':['read']},{'service':'alias','allow':['read']},"
+              "{'service':'vault','allow':['write']},{'prefix':'','allow':['read']}]}");
+    rights_do(&rights, "PUT", "/users/anonymous", "{'roles':['public']}");
     expect_by_both("sHop.service.consul", " A 10.0.0.1\n");
     expect_by_both("a.node.consul", " A 10.0.0.1\n");
     expect_by_both("bare.node.consul", " A 10.0.0.3\n");

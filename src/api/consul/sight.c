@@ -21,8 +21,10 @@ bool sight_part_from(const struct sight *sight, const void *from, size_t from_le
 {
     for (;;) {
         struct scope scope = sight->all;
-        scope.from = from;
-        scope.from_len = from_len;
+        if (grants_compare(from, from_len, scope.from, scope.from_len) > 0) {
+            scope.from = from;
+            scope.from_len = from_len;
+        }
         if (!authorize_part(sight->grants, sight->identity, RIGHT_READ, &scope)) {
             return false;
         }

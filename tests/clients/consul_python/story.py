@@ -1,16 +1,27 @@
 #!/usr/bin/python3
-"""python3-consul against a follower: keys, blocking queries, sessions and locks. It has no transactions."""
+"""python3-consul against a follower: keys, blocking queries, locks and tokens. It has no transactions."""
+import json
 import os
 import unittest
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import consul
 
+ROOT_TOKEN = "the-token-of-the-administrator-of-this-story"
 
-def connect(address: str) -> Any:
+
+def connect(address: str, token: str = "ignored") -> Any:
     host, port = address.split(":")
-    return consul.Consul(host=host, port=int(port), token="ignored", dc="dc1")
+    return consul.Consul(host=host, port=int(port), token=token, dc="dc1")
+
+
+def administer(method: str, path: str, body: object) -> Any:
+    url, fields = f"http://{os.environ['STORY_HTTP']}{path}", {"Authorization": f"Bearer {ROOT_TOKEN}"}
+    request = urllib.request.Request(url, json.dumps(body).encode(), fields, method=method)
+    with urllib.request.urlopen(request) as answer:
+        return json.load(answer)
 
 
 def count_under_lock(address: str, times: int) -> None:
@@ -83,6 +94,31 @@ class Story(unittest.TestCase):
             list(pool.map(lambda address: count_under_lock(address, times), addresses))
         self.assertEqual(int(self.kv.get("count/n")[1]["Value"]), times * len(addresses))
         self.assertEqual(self.kv.get("count/lock")[1]["LockIndex"], times * len(addresses))
+
+    def test_a_token_opens_what_its_user_may_use(self) -> None:
+        self.kv.put("team/theirs", "secret")
+        administer("PUT", "/roles/app", {"grants": [
+            {"prefix": "team/app/", "allow": ["read", "write", "watch", "lock"]},
+            {"service": "web", "allow": ["read", "write"]}]})
+        administer("PUT", "/users/app", {"roles": ["app"]})
+        app = connect(os.environ["STORY_HTTP"], administer("POST", "/users/app/tokens", {})["token"])
+        administer("PUT", "/users/root", {})
+        administer("POST", "/users/root/tokens", {"secret": ROOT_TOKEN})
+        administer("PUT", "/users/root", {"roles": ["root"]})
+        self.addCleanup(administer, "PUT", "/auth", {"enabled": False})
+
+        self.assertRaisesRegex(consul.ACLPermissionDenied, "ACL not found", self.kv.get, "team/app/a")
+        self.assertRaisesRegex(consul.ACLPermissionDenied, "Permission denied", app.kv.get, "team/theirs")
+        app.http.session.headers["X-Consul-Token"] = app.token  # Its calls of sessions would send none
+        session = app.session.create()
+        self.assertTrue(app.kv.put("team/app/lock", "1", acquire=session))
+        index, keys = app.kv.get("team/", keys=True)
+        self.assertEqual(keys, ["team/app/lock"])
+        self.assertEqual(app.kv.get("team/", keys=True, index=index, wait="20ms"), (index, keys))
+        self.assertTrue(app.session.destroy(session))
+        self.assertTrue(app.agent.service.register("web"))
+        self.assertRaises(consul.ACLPermissionDenied, app.agent.service.register, "vault")
+        self.assertEqual(list(app.catalog.services()[1]), ["web"])
 
 
 if __name__ == "__main__":

@@ -114,6 +114,15 @@ static void a_full_catalog_still_takes_heartbeats(void **state)
     STEP(FULL, SET, .kind = NAMING_SERVICE, .id = "more");
 }
 
+static void a_limit_refuses_changes_of_services_that_it_does_not_list(void **state)
+{
+    STEP(ACCEPTED, EXPECT, .flags = NAMING_LIMIT, .tags = {"WEB", 1});
+    STEP(ACCEPTED, SET, .kind = NAMING_SERVICE, .id = "s", .name = "shop");
+    STEP(BEYOND_LIMIT, EXPECT, .flags = NAMING_LIMIT, .tags = {"shop", 1});
+    STEP(BEYOND_LIMIT, EXPECT, .flags = NAMING_LIMIT, .tags = {"web", 1});
+    STEP(ACCEPTED, EXPECT, .flags = NAMING_LIMIT, .tags = {"web\0shop", 2});
+}
+
 #define WITH_SERVICE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -125,6 +134,7 @@ int main(void)
         WITH_SERVICE(one_failed_check_ends_all_bonds_of_its_sessions),
         WITH_SERVICE(a_service_has_a_limited_number_of_checks),
         WITH_SERVICE(a_full_catalog_still_takes_heartbeats),
+        WITH_SERVICE(a_limit_refuses_changes_of_services_that_it_does_not_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 /* In the request's pool. */
-struct verdict {
+struct judgement {
     struct poll poll; /* First */
     const char *service;
     bool is_id;
@@ -24,7 +24,7 @@ static bool instance_judge(void *context, const struct naming_match *match)
 {
     static const int statuses[] = {
         [NAMING_PASSING] = 200, [NAMING_WARNING] = 429, [NAMING_CRITICAL] = 503};
-    struct verdict *verdict = context;
+    struct judgement *verdict = context;
     const int status = statuses[naming_worst(&verdict->catalog, match)];
     if (verdict->text == NULL || status > verdict->status) {
         verdict->status = status;
@@ -57,7 +57,7 @@ static void json_send(h2o_req_t *req, struct loop *loop, int status, struct text
 
 static void verdict_read(struct request *request)
 {
-    struct verdict *verdict = request->own;
+    struct judgement *verdict = request->own;
     struct loop *loop = request->loop;
     h2o_req_t *req = request_take(request);
     const char *node = naming_agent(req);
@@ -87,10 +87,10 @@ static void verdict_read(struct request *request)
 
 void naming_verdict(h2o_req_t *req, struct loop *loop, const char *service, bool is_id)
 {
-    struct verdict *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
-    *verdict = (struct verdict){.poll = {.read = verdict_read, .reads_first = true},
-                                .service = service,
-                                .is_id = is_id,
-                                .status = 404};
+    struct judgement *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
+    *verdict = (struct judgement){.poll = {.read = verdict_read, .reads_first = true},
+                                  .service = service,
+                                  .is_id = is_id,
+                                  .status = 404};
     poll_begin(req, loop, &verdict->poll);
 }
