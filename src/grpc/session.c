@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "grpc/frames.h"
-#include "http/channel.h"
+#include "http/tls_socket.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -90,8 +90,8 @@ static ssize_t bytes_send(const struct grpc_session *session, const void *bytes,
 {
     ssize_t sent;
 
-    if (session->connection->channel != NULL) {
-        return channel_send(session->connection->channel, bytes, n);
+    if (session->connection->tls != NULL) {
+        return tls_socket_send(session->connection->tls, bytes, n);
     }
     do {
         sent = send(h2o_socket_get_fd(session->socket), bytes, n, MSG_DONTWAIT | MSG_NOSIGNAL);

@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "grpc/front.h"
-#include "http/channel.h"
 #include "http/handshake.h"
+#include "http/tls_socket.h"
 #include "http/websocket.h"
 
 #include <h2o/http2_internal.h>
@@ -271,8 +271,8 @@ static void connections_look(struct loop *loop, uint64_t now)
         } else if (connection->handshake != NULL) {
             handshake_look(connection, now);
         }
-        if (connection->channel != NULL) {
-            connection->held_bytes += channel_unsent_bytes(connection->channel);
+        if (connection->tls != NULL) {
+            connection->held_bytes += tls_socket_unsent_bytes(connection->tls);
         }
     }
     config->http1.callbacks.foreach_request(&loop->context, request_look, NULL);

@@ -15,13 +15,13 @@
 
 #include "base/clock.h"
 #include "http/buffers.h"
-#include "http/channel.h"
 #include "http/guard_body.h"
 #include "http/guard_clock.h"
 #include "http/guard_expect.h"
 #include "http/guard_frames.h"
 #include "http/guard_http1.h"
 #include "http/loop.h"
+#include "http/tls_socket.h"
 
 #include <h2o/http2_internal.h>
 
@@ -305,8 +305,8 @@ void h2o_socket_read_start(h2o_socket_t *sock, h2o_socket_cb cb)
     if (cb == atomic_load_explicit(&library_on_read, memory_order_relaxed)) {
         cb = on_read;
     }
-    struct channel *channel = channel_of(sock);
-    library.socket_read_start(sock, channel != NULL ? channel_reader(channel, cb) : cb);
+    struct tls_socket *tls = tls_socket_of(sock);
+    library.socket_read_start(sock, tls != NULL ? tls_socket_reader(tls, cb) : cb);
 }
 
 void h2o_socket_close(h2o_socket_t *socket)
@@ -314,9 +314,9 @@ void h2o_socket_close(h2o_socket_t *socket)
     if (parsing != NULL && parsing->socket == socket) {
         parsing->closed = true;
     }
-    struct channel *channel = channel_of(socket);
-    if (channel != NULL) {
-        channel_free(channel);
+    struct tls_socket *tls = tls_socket_of(socket);
+    if (tls != NULL) {
+        tls_socket_free(tls);
     }
     library.socket_close(socket);
 }

@@ -4,9 +4,9 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "http/channel.h"
 #include "http/linger.h"
 #include "http/malformed.h"
+#include "http/tls_socket.h"
 #include "security/throttle.h"
 #include "security/tls/tls.h"
 
@@ -22,7 +22,7 @@
 #define WARN_MS       60000
 
 struct handshake {
-    struct channel *channel; /* NULL until its turn has come */
+    struct tls_socket *tls; /* NULL until its turn has come */
     uint64_t until_ms;
     uint64_t turn_ms; /* When its turn comes; 0: it does not wait */
 };
@@ -94,8 +94,8 @@ static void handshake_free(struct connection *connection)
 
 static void connection_close(struct connection *connection)
 {
-    if (connection->handshake->channel != NULL) {
-        channel_free(connection->handshake->channel);
+    if (connection->handshake->tls != NULL) {
+        tls_socket_free(connection->handshake->tls);
     }
     handshake_free(connection);
     h2o_socket_close(connection->socket);
@@ -110,8 +110,8 @@ static void handshake_fail(struct connection *connection, enum metrics_counter r
 
 static void handshake_finish(struct connection *connection)
 {
-    struct channel *channel = connection->handshake->channel;
-    SSL *ssl = channel_ssl(channel);
+    struct tls_socket *tls = connection->handshake->tls;
+    SSL *ssl = tls_socket_ssl(tls);
     struct tls_names names;
     if (tls_names_of(connection->loop->server->options.tls, ssl, &names)) {
         connection->certificate = malloc(sizeof(names));
@@ -123,7 +123,7 @@ static void handshake_finish(struct connection *connection)
     }
     metrics_add(SSL_session_reused(ssl) ? METRIC_HANDSHAKES_RESUMED : METRIC_HANDSHAKES_OK, 1);
     handshake_free(connection);
-    connection->channel = channel;
+    connection->tls = tls;
     const unsigned char *protocol;
     unsigned protocol_len;
     SSL_get0_alpn_selected(ssl, &protocol, &protocol_len);
@@ -134,24 +134,24 @@ static void handshake_finish(struct connection *connection)
 
 static void on_ready(h2o_socket_t *socket, const char *error)
 {
-    (void)error; /* The channel finds it, too */
+    (void)error; /* The next step finds it, too */
     struct connection *connection = socket->on_close.data;
     const char *cause;
-    switch (channel_shake(connection->handshake->channel, &cause)) {
-    case CHANNEL_DONE:
+    switch (tls_socket_shake(connection->handshake->tls, &cause)) {
+    case TLS_SOCKET_DONE:
         handshake_finish(connection);
         break;
-    case CHANNEL_WANTS_READ:
+    case TLS_SOCKET_WANTS_READ:
         h2o_socket_read_start(socket, on_ready);
         break;
-    case CHANNEL_WANTS_WRITE:
+    case TLS_SOCKET_WANTS_WRITE:
         h2o_socket_read_stop(socket);
         h2o_socket_notify_write(socket, on_ready);
         break;
-    case CHANNEL_ABANDONED:
+    case TLS_SOCKET_ABANDONED:
         handshake_fail(connection, METRIC_HANDSHAKES_ABANDONED);
         break;
-    case CHANNEL_FAILED:
+    case TLS_SOCKET_FAILED:
         warn(connection, &connection->loop->handshakes.failure_warned_ms,
              "the TLS handshake of a client failed", cause);
         linger_prepare(
@@ -167,9 +167,9 @@ static void on_turn(h2o_socket_t *socket, const char *error)
     const struct loop *loop = connection->loop;
     SSL_CTX *context = tls_context(loop->server->options.tls,
                                    connection->takes_grpc ? TLS_SERVE_GRPC : TLS_SERVE_CLIENTS);
-    connection->handshake->channel = channel_new(loop->handshakes.room, socket, context);
+    connection->handshake->tls = tls_socket_new(loop->handshakes.room, socket, context);
     SSL_CTX_free(context);
-    if (connection->handshake->channel == NULL) {
+    if (connection->handshake->tls == NULL) {
         connection_close(connection);
     } else {
         on_ready(socket, error);
@@ -256,7 +256,7 @@ void handshake_look(struct connection *connection, uint64_t now_ms)
 {
     struct handshake *handshake = connection->handshake;
     struct loop *loop = connection->loop;
-    connection->held_bytes = handshake->channel != NULL ? HELD_BYTES : 0;
+    connection->held_bytes = handshake->tls != NULL ? HELD_BYTES : 0;
     if (handshake->turn_ms != 0 &&
         (now_ms >= handshake->turn_ms || connection->cut || atomic_load(&loop->stopping))) {
         handshake->turn_ms = 0;

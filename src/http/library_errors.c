@@ -7,16 +7,16 @@
  * If libh2o cannot parse a request at all, no filter runs: it writes a fixed text to the socket. So
  * this file defines h2o_socket_write(), which the library calls instead of its own, and replaces
  * that text. libh2o's 100 passes there, too, so that some clients are redirected instead
- * (early_redirect.h). Writes of a connection with TLS go on to its channel.
+ * (early_redirect.h). Writes of a connection with TLS go on to its TLS socket.
  */
 #include "http/library_errors.h"
 
 #include "base/metrics.h"
-#include "http/channel.h"
 #include "http/early_redirect.h"
 #include "http/linger.h"
 #include "http/loop.h"
 #include "http/malformed.h"
+#include "http/tls_socket.h"
 
 #include <dlfcn.h>
 #include <inttypes.h>
@@ -120,17 +120,17 @@ static void socket_write(h2o_socket_t *socket, h2o_iovec_t *pieces, size_t n,
 {
     static _Atomic(write_function) original;
     write_function write = original;
-    struct channel *channel = channel_of(socket);
+    struct tls_socket *tls = tls_socket_of(socket);
 
     if (write == NULL) {
         write = (write_function)dlsym(RTLD_NEXT, "h2o_socket_write");
         original = write;
     }
-    if (channel == NULL) {
+    if (tls == NULL) {
         write(socket, pieces, n, on_written);
         return;
     }
-    const h2o_socket_cb on_over = channel_write(channel, pieces, n, on_written);
+    const h2o_socket_cb on_over = tls_socket_write(tls, pieces, n, on_written);
     if (on_over != NULL) {
         write(socket, pieces, 0, on_over);
     }

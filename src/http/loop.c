@@ -8,11 +8,11 @@
 #include "base/metrics.h"
 #include "grpc/front.h"
 #include "http/buffers.h"
-#include "http/channel.h"
 #include "http/handshake.h"
 #include "http/linger.h"
 #include "http/passwords.h"
 #include "http/request.h"
+#include "http/tls_socket.h"
 #include "http/watching.h"
 #include "security/tls/tls.h"
 
@@ -439,7 +439,7 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
     }
     if ((etcd_listeners->n > 0 && grpc_open(loop) != 0) ||
         (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
-         (loop->handshakes.room = channel_room_new()) == NULL)) {
+         (loop->handshakes.room = tls_socket_room_new()) == NULL)) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -478,7 +478,7 @@ void loop_close(struct loop *loop)
     free(loop->spare);
     grpc_close(loop);
     linger_end_all(loop);
-    channel_room_free(loop->handshakes.room);
+    tls_socket_room_free(loop->handshakes.room);
     h2o_context_dispose(&loop->context);
     h2o_evloop_destroy(loop->context.loop); /* Frees the closed sockets, too */
 }

@@ -50,7 +50,7 @@ struct connection {
     bool surplus;                /* Opened beyond connections_max */
     bool takes_grpc;             /* It has come to etcd_listen */
     struct handshake *handshake; /* NULL: it is over, or the port has no TLS */
-    struct channel *channel;     /* NULL: it has no TLS, or not yet */
+    struct tls_socket *tls;      /* NULL: it has no TLS, or not yet */
     struct source source;
     bool is_local;                 /* The client is on this machine */
     struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
@@ -116,9 +116,9 @@ struct loop {
         bool refused;        /* An answer found no room since the last check */
         uint64_t warned_ms;
     } buffers;
-    struct {                       /* For handshake.c */
-        struct channel_room *room; /* NULL: clients have no TLS */
-        size_t n_waiting;          /* For their turn */
+    struct {                          /* For handshake.c */
+        struct tls_socket_room *room; /* NULL: clients have no TLS */
+        size_t n_waiting;             /* For their turn */
         uint64_t failure_warned_ms, flood_warned_ms;
     } handshakes;
     struct watching *watching;  /* Requests that wait for changes */

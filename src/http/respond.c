@@ -4,8 +4,8 @@
 #include "base/metrics.h"
 #include "base/utf8.h"
 #include "http/api.h"
-#include "http/channel.h"
 #include "http/json_text.h"
+#include "http/tls_socket.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -215,7 +215,7 @@ static void redirect(h2o_req_t *req, struct loop *loop, enum outcome outcome)
     }
     respond_begin(req, loop, 307);
     const char *scheme =
-        channel_of(req->conn->callbacks->get_socket(req->conn)) != NULL ? "https://" : "http://";
+        tls_socket_of(req->conn->callbacks->get_socket(req->conn)) != NULL ? "https://" : "http://";
     location =
         h2o_concat(&req->pool, h2o_iovec_init(scheme, strlen(scheme)),
                    h2o_iovec_init(loop->view.leader, loop->view.leader_len), req->input.path);
