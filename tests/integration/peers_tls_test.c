@@ -135,16 +135,17 @@ static size_t all_logged(const struct story *story, const char *text)
 
 static struct story story_begin(void)
 {
-    static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
-                                        "--flush-interval=50ms", "--log-cache-bytes=1MiB", NULL};
+    static const char *const flags[] = {"--election-timeout=1500ms",
+                                        "--heartbeat=50ms",
+                                        "--flush-interval=50ms",
+                                        "--log-cache-bytes=1MiB",
+                                        "--log-retained-bytes=0",
+                                        "--log-compression=false",
+                                        NULL};
     struct story story = {.cluster = cluster_new(NODES, flags)};
     for (size_t i = 0; i < NODES; i++) {
         story.taps[i] = tap_open(cluster_raft_address(story.cluster, i), IN_VALUES);
         flag_add(story.cluster, i, "raft-address", tap_address(story.taps[i]));
-        if (former_program == NULL) {
-            flag_add(story.cluster, i, "log-retained-bytes", "0");
-            flag_add(story.cluster, i, "log-compression", "false");
-        }
     }
     cluster_use_program(former_program);
     cluster_restart(story.cluster);
@@ -166,10 +167,6 @@ static void a_cluster_under_load_moves_to_tls_and_back(void **state)
     assert_true(values_seen(&story) > 0);
     for (size_t i = 0; i < NODES; i++) {
         own_certificate_give(story.cluster, i);
-        if (former_program != NULL) {
-            flag_add(story.cluster, i, "log-retained-bytes", "0");
-            flag_add(story.cluster, i, "log-compression", "false");
-        }
     }
     /* The first node with a certificate gets the state from one without. */
     state_transfer_force(&story, 0, "optional");

@@ -12,6 +12,7 @@
 #include "raft/peers/identity.h"
 #include "raft/peers/messages.h"
 #include "raft/peers/wire.h"
+#include "raft/transfer/transfer.h"
 #include "security/tls/tls.h"
 
 #include <arpa/inet.h>
@@ -46,6 +47,7 @@ struct end {
     raft_term term;
     unsigned char *payload;
     size_t payload_bytes;
+    struct link state; /* The last connection that has asked for the state */
 };
 
 static struct end ann, bob;
@@ -83,6 +85,12 @@ static inline void on_received(void *context, struct raft_message *message)
     message_free(message);
 }
 
+static inline void on_serve_state(void *context, const struct preamble *preamble, int fd)
+{
+    struct end *end = context;
+    end->state = (struct link){.fd = fd, .channel = wire_channel_take(end->wire)};
+}
+
 static inline void on_done(void *owner)
 {
     ((struct end *)owner)->n_done++;
@@ -91,8 +99,10 @@ static inline void on_done(void *owner)
 /* With the node's own certificate. */
 static inline void end_open(struct end *end, enum tls_mode mode)
 {
-    static const struct wire_callbacks callbacks = {
-        .admit = on_admit, .introduce = on_introduce, .received = on_received};
+    static const struct wire_callbacks callbacks = {.admit = on_admit,
+                                                    .introduce = on_introduce,
+                                                    .serve_state = on_serve_state,
+                                                    .received = on_received};
     const struct certificate_files own = certificates_files(temp_folder, end->name);
     const struct certificate_files authority = certificates_files(temp_folder, "ca");
     const struct tls_side_options sides[TLS_SIDES] = {
