@@ -1,0 +1,124 @@
+/* Clients of real nodes that require TLS on all ports. */
+#include "lib/certificates.h"
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/port.h"
+#include "lib/tls_client.h"
+#include "lib/wait.h"
+#include "lib/websocket.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static struct cluster *cluster;
+static char consul[32], etcd[32];
+
+static void port_add(const char *setting, char address[static 32])
+{
+    char flag[64];
+    snprintf(address, 32, "127.0.0.1:%u", port_free());
+    snprintf(flag, sizeof(flag), "--%s=%s", setting, address);
+    cluster_node_flag(cluster, 0, flag);
+}
+
+static int set_up(void **state)
+{
+    cluster = cluster_new(2, NULL);
+    cluster_use_tls(cluster);
+    port_add("consul-listen", consul);
+    port_add("etcd-listen", etcd);
+    cluster_node_run(cluster, 0);
+    cluster_node_run(cluster, 1);
+    certificates_client(cluster_folder(cluster), "ann");
+    return 0;
+}
+
+static void assert_answer(struct http_request request, long status, const char *text)
+{
+    struct http_answer answer;
+    http_run(&request, &answer);
+    if (answer.status != status || strstr(answer.body, text) == NULL) {
+        fail_msg("%s: %d %ld %s", request.path, answer.failure, answer.status, answer.body);
+    }
+    http_free(&answer);
+}
+
+#define ANSWERS(status, text, ...) assert_answer((struct http_request){__VA_ARGS__}, status, text)
+
+static void all_ports_serve_and_a_follower_redirects(void **state)
+{
+    const char *follower = cluster_address(cluster, 1 - cluster_wait_leader(cluster));
+    ANSWERS(307, "not_leader", .method = "PUT", .address = follower, .path = "/key/a", .body = "x");
+    ANSWERS(200, "", .method = "PUT", .address = follower, .path = "/key/a", .body = "one",
+            .follow = true, .version = HTTP_2);
+    ANSWERS(200, "one", .address = consul, .path = "/v1/kv/a?raw&consistent", .version = HTTP_2,
+            .follow = true);
+    /* curl offers both versions of HTTP, and gets the gateway. */
+    ANSWERS(200, "b25l", .address = etcd, .path = "/v3/kv/range", .body = "{\"key\":\"YQ==\"}",
+            .version = HTTP_2);
+    ANSWERS(400, "tls_required", .address = consul, .path = "/v1/kv/a", .plain = true);
+}
+
+static void a_websocket_carries_events(void **state)
+{
+    struct tls_tunnel *tunnel =
+        tls_tunnel_open((struct tls_client_options){.address = etcd, .protocols = "\10http/1.1"});
+    const int fd = websocket_client_open(tls_tunnel_address(tunnel), "/v3/watch", "");
+    websocket_client_send(fd, FRAME_TEXT, "{\"create_request\":{\"key\":\"Yg==\"}}");
+    free(websocket_client_next(fd, FRAME_TEXT));
+    ANSWERS(200, "", .method = "PUT", .address = consul, .path = "/key/b", .body = "two",
+            .follow = true);
+    char *event = websocket_client_next(fd, FRAME_TEXT);
+    assert_non_null(strstr(event, "dHdv"));
+    free(event);
+    websocket_client_send(fd, FRAME_CLOSE, "");
+    free(websocket_client_next(fd, FRAME_CLOSE));
+    close(fd);
+    tls_tunnel_close(tunnel);
+}
+
+static void a_certificate_is_an_identity(void **state)
+{
+    const char *address = cluster_address(cluster, 0);
+    ANSWERS(200, "\"user\":\"ann\"", .address = address, .path = "/whoami", .as = "ann");
+    ANSWERS(200, "\"user\":\"ann\"", .address = address, .path = "/whoami", .as = "ann",
+            .version = HTTP_2);
+    ANSWERS(200, "\"by\":\"node\"", .address = address, .path = "/whoami", .as = "n1");
+}
+
+static void a_renewal_shows_in_log_and_metrics_and_drops_no_connection(void **state)
+{
+    const char *address = cluster_address(cluster, 0);
+    const char *metric =
+        "tierkv_tls_expiry_timestamp_seconds{side=\"clients\",file=\"certificate\"}";
+    const long day_s = 86400;
+    SSL *open = tls_client_open((struct tls_client_options){.address = address});
+    assert_true(http_metric(address, metric) > (uint64_t)(time(NULL) + 300 * day_s));
+    certificates_make(
+        cluster_folder(cluster),
+        (struct certificate_options){
+            .kind = CERTIFICATE_NODE, .name = "n0", .from_s = -90 * day_s, .until_s = day_s});
+    cluster_wait_logged(cluster, 0, "a certificate expires soon", 1);
+    assert_in_range(http_metric(address, metric), time(NULL), time(NULL) + day_s);
+
+    SSL *fresh = tls_client_open((struct tls_client_options){.address = address});
+    assert_int_not_equal(
+        X509_cmp(SSL_get0_peer_certificate(open), SSL_get0_peer_certificate(fresh)), 0);
+    tls_client_send(open, "GET /livez HTTP/1.1\r\nhost: a\r\n\r\n");
+    assert_true(tls_client_hears(open, "\r\n\r\nok\n"));
+    assert_int_equal(cluster_logged(cluster, 0, "a certificate expires soon"), 1);
+    cluster_stop(cluster);
+    tls_client_close(open);
+    tls_client_close(fresh);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_ports_serve_and_a_follower_redirects),
+        cmocka_unit_test(a_websocket_carries_events),
+        cmocka_unit_test(a_certificate_is_an_identity),
+        cmocka_unit_test(a_renewal_shows_in_log_and_metrics_and_drops_no_connection),
+    };
+    return cmocka_run_group_tests(tests, set_up, cluster_teardown);
+}
