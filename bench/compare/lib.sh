@@ -17,7 +17,7 @@ fail() {
 }
 
 # Everything is on loopback: neither a proxy nor the user's settings for curl have a part in it.
-curl() { command curl -q --noproxy '*' "$@"; }
+curl() { CURL_CA_BUNDLE=$work/certificates/ca.pem command curl -q --noproxy '*' "$@"; }
 
 # from_start PATH: as it was meant where the script was started, in $result; 1: it is empty
 from_start() {
@@ -188,6 +188,7 @@ memory_group() {
 # Starting a cluster sets tierkv_leader or etcd_leader, the leader's client address.
 tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_flags=()
 side=tierkv # Begins the names of tierkvd's processes and folders
+scheme=http # https: node I has TLS on all ports, with nodeI.pem of $work/certificates
 etcd_nodes=() etcd_client=() etcd_peer=()
 
 # tierkv_lay_out I: gives node I its addresses
@@ -199,13 +200,16 @@ tierkv_lay_out() {
 
 # tierkv_run I: (re)starts node I as it was laid out, with $tierkv_flags; the first one bootstraps
 tierkv_run() {
-    local i join=()
+    local i join=() tls=() folder=$work/certificates
+    if [[ $scheme == https ]]; then
+        tls=(--tls-certificate "$folder/node$1.pem" --tls-key "$folder/node$1.key" --tls-authority "$folder/ca.pem")
+    fi
     for i in "${!tierkv_http[@]}"; do
         if ((i < $1)); then join[i]=${tierkv_http[i]}; fi
     done
     start "$side$1" "$tierkvd" --data-dir "$work/$side$1" --node-id "node$1" \
         --http-listen "${tierkv_http[$1]}" --raft-listen "${tierkv_raft[$1]}" --http-loops "$loops" \
-        --join "$(IFS=, && echo "${join[*]}")" "${tierkv_flags[@]}"
+        --join "$(IFS=, && echo "${join[*]}")" "${tls[@]}" "${tierkv_flags[@]}"
 }
 
 # tierkv_start NODES [FLAG…]
@@ -215,7 +219,7 @@ tierkv_start() {
     for ((i = 1; i <= n; i++)); do
         tierkv_lay_out "$i"
         tierkv_run "$i"
-        until_ok "$side$i" 30 "http://${tierkv_http[i]}/readyz"
+        until_ok "$side$i" 30 "$scheme://${tierkv_http[i]}/readyz"
     done
     tierkv_find_leader
 }
@@ -227,7 +231,7 @@ tierkv_find_leader() {
     while ((SECONDS < deadline)); do
         for i in "${!tierkv_http[@]}"; do
             if [[ -n ${pids[$side$i]:-} ]] &&
-                curl -s -m 2 "http://${tierkv_http[i]}/status" | grep -E '"role": *"leader"' >/dev/null; then
+                curl -s -m 2 "$scheme://${tierkv_http[i]}/status" | grep -E '"role": *"leader"' >/dev/null; then
                 tierkv_leader=${tierkv_http[i]} tierkv_leader_node=$i
                 return 0
             fi
