@@ -3,6 +3,7 @@
 #include "lib/naming.h"
 #include "lib/rights.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #define DENIED "Permission denied"
 
 static struct rights rights;
+static const char *writer_token;
 
 static void as_root(void)
 {
@@ -72,6 +74,35 @@ static void lists_show_only_readable_keys_and_their_folders(void **state)
     EXPECT_PICK("/v1/kv/t/absent/?recurse", "", "404 ");
     assert_true(says_filtered("/v1/kv/t/b/?recurse") && says_filtered("/v1/kv/t/absent/?recurse"));
     assert_false(says_filtered("/v1/kv/t/a/?recurse"));
+}
+
+static void *hidden_write(void *done)
+{
+    const struct http_request request = {
+        .method = "PUT", .address = consul_address(), .path = "/v1/kv/t/b/1", .body = "v"};
+    for (int i = 0; i < 300 && rights_status(writer_token, request) == 200; i++) {
+    }
+    atomic_store((atomic_bool *)done, true);
+    return NULL;
+}
+
+/* Each part is a page of its own, and the history tells what has changed between pages. */
+static void hidden_keys_that_change_during_a_list_stay_hidden(void **state)
+{
+    tree_put();
+    writer_token = rights_user(&rights, "writer", "{'grants':[{'prefix':'t/','allow':['write']}]}");
+    char grants[1900] = TWO_PARTS;
+    for (int i = 0; i < 40; i++) {
+        snprintf(strchr(grants, '\0'), 40, ",{'key':'t/e%d','allow':['read']}", i);
+    }
+    as_user("ann", grants);
+    static atomic_bool done;
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, hidden_write, &done), 0);
+    for (int i = 0; i < 300 && !atomic_load(&done); i++) {
+        EXPECT_PICK("/v1/kv/t/?recurse&stale", "Key", "t/a/1 t/c/x");
+    }
+    pthread_join(thread, NULL);
 }
 
 static void a_grant_may_name_the_longest_key(void **state)
@@ -255,6 +286,19 @@ static void each_user_gets_an_answer_of_its_own(void **state)
     EXPECT_PICK("/v1/agent/services", "*.Service", "web");
 }
 
+static void an_old_index_does_not_tell_a_hidden_service_from_an_absent_one(void **state)
+{
+    as_user("ann", WEB);
+    const uint64_t index = naming_index_of("/v1/health/service/late");
+    root_put("/v1/catalog/register", "{'Node':'late','Address':'a','Service':{'Service':'late'}}");
+    char hidden[96], absent[96];
+    snprintf(hidden, sizeof(hidden), "/v1/health/service/late?wait=20ms&index=%llu",
+             (unsigned long long)index);
+    snprintf(absent, sizeof(absent), "/v1/health/service/never?wait=20ms&index=%llu",
+             (unsigned long long)index);
+    assert_int_equal(naming_index_of(hidden), naming_index_of(absent));
+}
+
 static void a_hidden_check_binds_no_session(void **state)
 {
     services_register();
@@ -309,6 +353,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(lists_show_only_readable_keys_and_their_folders),
+        cmocka_unit_test(hidden_keys_that_change_during_a_list_stay_hidden),
         cmocka_unit_test(a_grant_may_name_the_longest_key),
         cmocka_unit_test(hidden_keys_wake_no_query),
         cmocka_unit_test(an_open_query_follows_its_rights),
@@ -318,6 +363,7 @@ int main(void)
         cmocka_unit_test(a_stranger_neither_lists_nor_ends_a_session),
         cmocka_unit_test(nobody_takes_the_place_of_another_service),
         cmocka_unit_test(each_user_gets_an_answer_of_its_own),
+        cmocka_unit_test(an_old_index_does_not_tell_a_hidden_service_from_an_absent_one),
         cmocka_unit_test(a_hidden_check_binds_no_session),
         cmocka_unit_test(a_query_of_services_wakes_for_readable_ones_and_for_its_rights),
     };

@@ -2,6 +2,7 @@
 #include "api/consul/session_id.h"
 
 #include "lib/test.h"
+#include "naming/item.h"
 
 #include <string.h>
 
@@ -29,11 +30,20 @@ static void other_ids_name_none(void **state)
     }
 }
 
+static void no_id_names_the_timer_of_a_check(void **state)
+{
+    char id[SESSION_ID_BYTES];
+
+    session_id_print(NAMING_TIMER_FIRST + 1, id);
+    assert_int_equal(session_id_read(id, strlen(id)), 0);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_id_names_its_lease),
         cmocka_unit_test(other_ids_name_none),
+        cmocka_unit_test(no_id_names_the_timer_of_a_check),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,52 @@
+/* Steps that were permitted for one catalog, and are applied to a later one. */
+#include "api/consul/naming/permit.h"
+
+#include "lib/test.h"
+
+static const struct naming_item node = {.kind = NAMING_NODE, .node = "n"};
+
+static struct naming_catalog catalog_with(const char *name)
+{
+    const struct naming_item service = {
+        .kind = NAMING_SERVICE, .node = "n", .id = "1", .name = name};
+    struct naming_catalog catalog = {0};
+    assert_true(naming_catalog_add(&catalog, &node) && naming_catalog_add(&catalog, &service));
+    return catalog;
+}
+
+/* The instance "1" of that service is on the node when the steps arrive. */
+static enum naming_refusal steps_apply(const struct form *form, const char *name)
+{
+    struct naming_draft draft = {.catalog = catalog_with(name)};
+    enum naming_refusal refusal = NAMING_ACCEPTED;
+    for (size_t i = 0; i < form->steps.size && refusal == NAMING_ACCEPTED; i++) {
+        const struct naming_item item = form_step_item(form, i);
+        refusal = naming_draft_step(&draft, form_step_verb(form, i), &item);
+    }
+    naming_draft_free(&draft);
+    return refusal;
+}
+
+static void a_service_that_came_after_the_check_is_not_touched(void **state)
+{
+    const struct client_identity identity = {.trusted = true};
+    struct permit permit = {.grants = grants_empty(), .identity = &identity, .agent = ""};
+    h2o_mem_pool_t pool;
+    h2o_mem_init_pool(&pool);
+    struct form form = {.pool = &pool};
+    struct naming_catalog catalog = catalog_with("web");
+    form_step(&form, NAMING_REMOVE, &node);
+    assert_true(permit_steps(&permit, &catalog, &form));
+    assert_int_equal(steps_apply(&form, "web"), NAMING_ACCEPTED);
+    assert_int_equal(steps_apply(&form, "vault"), NAMING_BEYOND_LIMIT);
+    naming_catalog_free(&catalog);
+    h2o_mem_clear_pool(&pool);
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_service_that_came_after_the_check_is_not_touched),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
