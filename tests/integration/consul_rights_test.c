@@ -52,8 +52,8 @@ static void maintenance_end(struct rights *own)
 #define WRITE       {RIGHT_WRITE, .key = "app/k"}
 #define LOCK        {RIGHT_LOCK, .key = "lock"}
 #define TREE(right) {right, .prefix = "app/"}
-#define SOMEWHERE   {RIGHT_WRITE | RIGHT_LOCK}
-#define ANY_ON_KEYS {RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK}
+#define SOMEWHERE   {.rights = RIGHT_WRITE | RIGHT_LOCK}
+#define ANY_ON_KEYS {.rights = RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK}
 
 #define TXN(verb, ...) \
     {"PUT", "/v1/txn", "[{'KV':{'Verb':'" verb "','Key':'app/k','Index':1}}]", .prepare = key_put, __VA_ARGS__}
@@ -137,10 +137,10 @@ static const struct rights_probe probes[] = {
     SHOWS_WEB("/v1/health/node/127.0.0.1", "c1"),
     SHOWS_WEB("/v1/health/state/any", "c1"),
 
-    {"GET", "/v1/agent/self", .needs = {{RIGHT_SELF}}, .shows = "Datacenter"},
-    {"GET", "/v1/agent/self", .needs = {{RIGHT_MONITOR}}, .shows = "commit_index", .filters = true},
-    {"GET", "/v1/agent/members", .needs = {{RIGHT_MONITOR}}},
-    {"GET", "/v1/acl/token/self", .needs = {{RIGHT_SELF}}, .shows = "\"Description\":\"probe\""},
+    {"GET", "/v1/agent/self", .needs = {{.rights = RIGHT_SELF}}, .shows = "Datacenter"},
+    {"GET", "/v1/agent/self", .needs = {{.rights = RIGHT_MONITOR}}, .shows = "commit_index", .filters = true},
+    {"GET", "/v1/agent/members", .needs = {{.rights = RIGHT_MONITOR}}},
+    {"GET", "/v1/acl/token/self", .needs = {{.rights = RIGHT_SELF}}, .shows = "\"Description\":\"probe\""},
     {.path = "/v1/status/leader"},
     {.path = "/v1/status/peers"},
     {.path = "/v1/catalog/datacenters"},
