@@ -1,0 +1,323 @@
+/* Each path and each method of etcd's API needs its rights: by JSON, WebSocket and gRPC. One node. */
+#include "api/etcd/etcd.h"
+#include "api/etcd/rights.h"
+#include "api/etcd/rpc.h"
+#include "lib/cluster.h"
+#include "lib/etcd_ask.h"
+#include "lib/port.h"
+#include "lib/rights.h"
+#include "lib/test.h"
+#include "lib/websocket.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    NO_IDENTITY = 3,
+    NOT_FOUND = 5,
+    DENIED = 7,
+    PRECONDITION = 9,
+    OUT_OF_RANGE = 11,
+    UNIMPLEMENTED = 12,
+    INVALID_TOKEN = 16
+};
+
+static struct cluster *cluster;
+static char address[32];
+static struct rights rights;
+
+static void root_ask(const char *path, const char *body)
+{
+    assert_int_equal(etcd_ask(address, rights.root, path, body).code, 0);
+}
+
+/* The lease 1 has the key "leased", the lease 2 has none, and the lease 3 that of the leader of "e". */
+static void keys_put(struct rights *unused, struct rights_probe *probe)
+{
+    (void)unused;
+    (void)probe;
+    etcd_ask(address, rights.root, "/v3/lease/grant", "{'TTL': 9999, 'ID': 1}");
+    root_ask("/v3/kv/txn", "{'success': [{'request_put': {'key': <k>, 'value': <secret>}},"
+                           "{'request_put': {'key': <leased>, 'lease': 1}},"
+                           "{'request_put': {'key': <e/3>, 'value': <secret>, 'lease': 3}}]}");
+}
+
+static void lock_free(struct rights *unused)
+{
+    (void)unused;
+    root_ask("/v3/kv/deleterange", "{'key': <l/2>}");
+}
+
+static void enable(struct rights *unused)
+{
+    (void)unused;
+    rights_do(&rights, "PUT", "/auth", "{'enabled':true}");
+}
+
+/* ---- The probes ---- */
+
+struct probed {
+    const char *method; /* Of gRPC; NULL: there is none */
+    const char *path;   /* Behind /v3/; NULL: there is none */
+    const char *body;
+    struct rights_need needs[2];
+    long code; /* With enough */
+    void (*prepare)(struct rights *rights, struct rights_probe *probe);
+    void (*undo)(struct rights *rights);
+};
+
+/* clang-format off */
+#define KEY(rights_, name)    {.rights = (rights_), .key = (name)}
+#define PREFIX(rights_, name) {.rights = (rights_), .prefix = (name)}
+#define ANY(rights_)          {{.rights = (rights_)}}
+#define PUBLIC                ANY(0)
+#define ADMIN                 ANY(RIGHT_ADMIN)
+#define LEASES                (RIGHT_WRITE | RIGHT_LOCK)
+#define ELECTION              "/v3electionpb.Election/"
+#define BOTH                  {KEY(RIGHT_WRITE, "k"), KEY(RIGHT_READ, "k")}
+#define PUT_K                 "{'request_put#2': {'key#1': <k>}}"
+#define TXN(body, ...)        {RPC "KV/Txn", "kv/txn", body, __VA_ARGS__}
+
+static const struct probed calls[] = {
+    {RPC "KV/Range", "kv/range", "{'key#1': <k>}", {KEY(RIGHT_READ, "k")}},
+    {RPC "KV/Range", "kv/range", "{'key#1': <absent>, 'serializable#7': true}", {KEY(RIGHT_READ, "absent")}},
+    {RPC "KV/Range", "kv/range", "{'key#1': <p/>, 'range_end#2': <p0>, 'count_only#9': true}", {PREFIX(RIGHT_READ, "p/")}},
+    {RPC "KV/Put", "kv/put", "{'key#1': <k>}", {KEY(RIGHT_WRITE, "k")}},
+    {RPC "KV/Put", "kv/put", "{'key#1': <k>, 'prev_kv#4': true}", BOTH},
+    {RPC "KV/Put", "kv/put", "{'key#1': <k>, 'ignore_value#5': true}", BOTH, 0, keys_put},
+    {RPC "KV/Put", "kv/put", "{'key#1': <k>, 'ignore_lease#6': true}", BOTH},
+    {RPC "KV/Put", "kv/put", "{'key#1': <k>, 'lease#3': 1}", {KEY(RIGHT_WRITE, "k"), KEY(LEASES, "leased")}, 0, keys_put},
+    {RPC "KV/DeleteRange", "kv/deleterange", "{'key#1': <p/>, 'range_end#2': <p0>}", {PREFIX(RIGHT_WRITE, "p/")}},
+    {RPC "KV/DeleteRange", "kv/deleterange", "{'key#1': <k>, 'prev_kv#3': true}", BOTH},
+    TXN("{'compare#1': [{'key#3': <p/>, 'range_end#64': <p0>}], 'success#2': [" PUT_K "]}", {PREFIX(RIGHT_READ, "p/"), KEY(RIGHT_WRITE, "k")}),
+    TXN("{'failure#3': [" PUT_K "]}", {KEY(RIGHT_WRITE, "k")}),
+    TXN("{'success#2': [{'request_txn#4': {'failure#3': [{'request_range#1': {'key#1': <k>}}]}}]}", {KEY(RIGHT_READ, "k")}),
+    TXN("{'failure#3': [{'request_txn#4': {'compare#1': [{'key#3': <k>}]}}]}", {KEY(RIGHT_READ, "k")}),
+    TXN("{'failure#3': [{'request_put#2': {'key#1': <k>, 'lease#3': 2}}, {'request_txn#4': {'success#2': [{'request_delete_range#3': {'key#1': <d>}}]}}]}", {KEY(RIGHT_WRITE, "k"), KEY(RIGHT_WRITE, "d")}),
+    {RPC "KV/Compact", "kv/compaction", "{'revision#1': 99999999}", ADMIN, OUT_OF_RANGE},
+
+    {RPC "Watch/Watch", "watch", "{'create_request#1': {'key#1': <p/>, 'range_end#2': <p0>}}", {PREFIX(RIGHT_WATCH, "p/")}},
+    {RPC "Watch/Watch", "watch", "{'create_request#1': {'key#1': <k>, 'prev_kv#6': true}}", {KEY(RIGHT_WATCH, "k"), KEY(RIGHT_READ, "k")}},
+
+    {RPC "Lease/LeaseGrant", "lease/grant", "{'TTL#1': 9999}", ANY(LEASES)},
+    {RPC "Lease/LeaseKeepAlive", "lease/keepalive", "{'ID#1': 2}", ANY(LEASES)},
+    {RPC "Lease/LeaseRevoke", "lease/revoke", "{'ID#1': 1}", {KEY(LEASES, "leased")}, 0, keys_put},
+    {NULL, "kv/lease/revoke", "{'ID#1': 1}", {KEY(LEASES, "leased")}, 0, keys_put},
+    {RPC "Lease/LeaseTimeToLive", "lease/timetolive", "{'ID#1': 1, 'keys#2': true}", {KEY(RIGHT_READ, "leased")}, 0, keys_put},
+    {RPC "Lease/LeaseTimeToLive", "kv/lease/timetolive", "{'ID#1': 1}", ANY(RIGHT_READ | LEASES)},
+    {RPC "Lease/LeaseLeases", "lease/leases", "{}", ANY(RIGHT_READ | LEASES)},
+    {NULL, "kv/lease/leases", "{}", ANY(RIGHT_READ | LEASES)},
+
+    {"/v3lockpb.Lock/Lock", "lock/lock", "{'name#1': <l>, 'lease#2': 2}", {PREFIX(RIGHT_LOCK, "l/")}, 0, NULL, lock_free},
+    {"/v3lockpb.Lock/Unlock", "lock/unlock", "{'key#1': <e/3>}", {KEY(RIGHT_LOCK, "e/3")}, 0, keys_put},
+    {ELECTION "Campaign", "election/campaign", "{'name#1': <l>, 'lease#2': 2}", {PREFIX(RIGHT_LOCK, "l/")}, 0, NULL, lock_free},
+    {ELECTION "Proclaim", "election/proclaim", "{'leader#1': {'key#2': <l/2>, 'lease#4': 2}}", {KEY(RIGHT_LOCK, "l/2")}, 0, NULL, lock_free},
+    {ELECTION "Resign", "election/resign", "{'leader#1': {'key#2': <l/2>}}", {KEY(RIGHT_LOCK, "l/2")}},
+    {ELECTION "Leader", "election/leader", "{'name#1': <e>}", {PREFIX(RIGHT_READ, "e/")}, 0, keys_put},
+    {ELECTION "Observe", NULL, "{'name#1': <e>}", {PREFIX(RIGHT_READ, "e/"), PREFIX(RIGHT_WATCH, "e/")}},
+    {NULL, "election/observe", "{}", ANY(RIGHT_WATCH), UNIMPLEMENTED},
+
+    {RPC "Cluster/MemberList", "cluster/member/list", "{}", PUBLIC},
+    {RPC "Cluster/MemberRemove", "cluster/member/remove", "{'ID#1': 5}", ADMIN, NOT_FOUND},
+    {RPC "Cluster/MemberPromote", "cluster/member/promote", "{'ID#1': 5}", ADMIN, NOT_FOUND},
+    {RPC "Cluster/MemberAdd", "cluster/member/add", "{}", ADMIN, UNIMPLEMENTED},
+    {RPC "Cluster/MemberUpdate", "cluster/member/update", "{}", ADMIN, UNIMPLEMENTED},
+    {RPC "Maintenance/Status", "maintenance/status", "{}", ANY(RIGHT_SELF)},
+    {RPC "Maintenance/Alarm", "maintenance/alarm", "{}", ANY(RIGHT_SELF)},
+    {RPC "Maintenance/Hash", "maintenance/hash", "{}", ADMIN},
+    {RPC "Maintenance/HashKV", "maintenance/hashkv", "{}", ADMIN},
+    {RPC "Maintenance/Defragment", "maintenance/defragment", "{}", ADMIN},
+    {RPC "Maintenance/MoveLeader", "maintenance/transfer-leadership", "{'targetID#1': 5}", ADMIN, PRECONDITION},
+    {RPC "Maintenance/Snapshot", "maintenance/snapshot", "{}", ADMIN, UNIMPLEMENTED},
+    {RPC "Maintenance/Downgrade", "maintenance/downgrade", "{}", ADMIN, UNIMPLEMENTED},
+    {"/grpc.health.v1.Health/Check", "/health", "{}", PUBLIC},
+    {NULL, "/version", "{}", PUBLIC},
+
+    {RPC "Auth/Authenticate", "auth/authenticate", "{'name#1': 'ann', 'password#2': 'right'}", PUBLIC},
+    {RPC "Auth/AuthStatus", "auth/status", "{}", ANY(RIGHT_SELF)},
+    {RPC "Auth/AuthEnable", "auth/enable", "{}", ADMIN},
+    {RPC "Auth/AuthDisable", "auth/disable", "{}", ADMIN, 0, NULL, enable},
+    {RPC "Auth/UserList", "auth/user/list", "{}", ADMIN},
+    {RPC "Auth/UserGet", "auth/user/get", "{'name#1': 'probe'}", ANY(RIGHT_SELF)},
+    {RPC "Auth/UserGet", "auth/user/get", "{'name#1': 'nobody'}", ADMIN, PRECONDITION},
+    {RPC "Auth/UserAdd", "auth/user/add", "{'name#1': 'ann'}", ADMIN, PRECONDITION},
+    {RPC "Auth/UserDelete", "auth/user/delete", "{'name#1': 'nobody'}", ADMIN, PRECONDITION},
+    {RPC "Auth/UserChangePassword", "auth/user/changepw", "{'name#1': 'probe'}", ADMIN},
+    {RPC "Auth/UserGrantRole", "auth/user/grant", "{'user#1': 'ann', 'role#2': 'probe'}", ADMIN},
+    {RPC "Auth/UserRevokeRole", "auth/user/revoke", "{'name#1': 'ann', 'role#2': 'probe'}", ADMIN},
+    {RPC "Auth/RoleList", "auth/role/list", "{}", ADMIN},
+    {RPC "Auth/RoleGet", "auth/role/get", "{'role#1': 'probe'}", ANY(RIGHT_SELF)},
+    {RPC "Auth/RoleGet", "auth/role/get", "{'role#1': 'none'}", ADMIN, PRECONDITION},
+    {RPC "Auth/RoleAdd", "auth/role/add", "{'name#1': 'r'}", ADMIN},
+    {RPC "Auth/RoleGrantPermission", "auth/role/grant", "{'name#1': 'r', 'perm#2': {'key#2': <k>}}", ADMIN},
+    {RPC "Auth/RoleRevokePermission", "auth/role/revoke", "{'role#1': 'r', 'key#2': <k>}", ADMIN},
+    {RPC "Auth/RoleDelete", "auth/role/delete", "{'role#1': 'r'}", ADMIN},
+    {NULL, "auth/other", "{}", ADMIN, UNIMPLEMENTED},
+};
+/* clang-format on */
+#define CALLS_N (sizeof(calls) / sizeof(calls[0]))
+
+/* ---- Sending: the status is gRPC's code ---- */
+
+/* A watch is refused in its first answer. */
+static long code_of(const char *bytes, size_t n)
+{
+    return memmem(bytes, n, "permission denied", strlen("permission denied")) != NULL ? DENIED : 0;
+}
+
+static long socket_ask(const char *path, const char *body, const char *token)
+{
+    char field[256] = "";
+
+    if (token != NULL) {
+        snprintf(field, sizeof(field), "Sec-WebSocket-Protocol: Bearer, %s\r\n", token);
+    }
+    const int fd = websocket_client_open(address, path, field);
+    if (fd < 0) {
+        return fd == -403 ? DENIED : fd != -401 ? fd : token != NULL ? INVALID_TOKEN : NO_IDENTITY;
+    }
+    char *request = etcd_ask_json(body);
+    websocket_client_send(fd, FRAME_TEXT, request);
+    char *answer = websocket_client_next(fd, FRAME_TEXT);
+    const long code = code_of(answer, strlen(answer));
+    assert_non_null(strstr(answer, "\"result\""));
+    free(request);
+    free(answer);
+    close(fd);
+    return code;
+}
+
+static void probe_send(const struct rights_api *api, const struct rights_probe *probe,
+                       const char *token, struct http_answer *ret_answer)
+{
+    const char *body = ((const struct probed *)probe->own)->body;
+    char whole[512];
+
+    if (probe->method == NULL) {
+        ret_answer->status = socket_ask(probe->path, body, token);
+        return;
+    }
+    snprintf(whole, sizeof(whole), "%s%s", body,
+             strcmp(probe->path, "/v3/watch") == 0 ? "{'cancel_request': {}}" : "");
+    const struct etcd_reply reply = etcd_ask(api->address, token, probe->path, whole);
+    ret_answer->status = reply.code != 0 ? reply.code : code_of(reply.bytes, reply.n);
+    if (reply.status != 0 &&
+        (reply.code == NO_IDENTITY || reply.code == INVALID_TOKEN || reply.code == DENIED)) {
+        assert_int_equal(reply.status, reply.code == DENIED ? 403 : 401);
+    }
+}
+
+static struct rights_probe probe_of(const struct probed *call, const char *method, const char *path)
+{
+    return (struct rights_probe){.method = method,
+                                 .path = path,
+                                 .needs = {call->needs[0], call->needs[1]},
+                                 .status = call->code,
+                                 .prepare = call->prepare,
+                                 .undo = call->undo,
+                                 .own = call};
+}
+
+static void prove(const struct route_rights *table, const struct rights_probe *probes, size_t n)
+{
+    const struct rights_api api = {.table = table,
+                                   .address = address,
+                                   .missing = NO_IDENTITY,
+                                   .wrong = INVALID_TOKEN,
+                                   .denied = DENIED,
+                                   .send = probe_send};
+
+    rights_prove(&rights, &api, probes, n);
+}
+
+/* ---- Tests ---- */
+
+static void each_method_of_grpc_needs_its_rights(void **state)
+{
+    struct rights_probe probes[CALLS_N];
+    size_t n = 0;
+
+    for (size_t i = 0; i < CALLS_N; i++) {
+        if (calls[i].method != NULL) {
+            probes[n++] = probe_of(&calls[i], "POST", calls[i].method);
+        }
+    }
+    prove(&etcd_rpc_rights, probes, n);
+}
+
+static void each_path_and_websocket_needs_its_rights(void **state)
+{
+    struct rights_probe probes[2 * CALLS_N];
+    char paths[CALLS_N][64];
+    size_t n = 0;
+
+    for (size_t i = 0; i < CALLS_N; i++) {
+        const char *path = calls[i].path;
+        if (path == NULL) {
+            continue;
+        }
+        snprintf(paths[i], sizeof(paths[i]), "%s%s", path[0] == '/' ? "" : "/v3/", path);
+        probes[n++] = probe_of(&calls[i], "POST", paths[i]);
+        if (strcmp(path, "watch") == 0 || strcmp(path, "lease/keepalive") == 0) {
+            probes[n++] = probe_of(&calls[i], NULL, paths[i]);
+        }
+    }
+    prove(&etcd_rights, probes, n);
+}
+
+/* A wildcard stands in only for a route that is one itself. */
+static void expect_own_row(const struct route_rights *table, const char *path)
+{
+    const struct route_right *row = gate_row(table, h2o_iovec_init("POST", 4), path, strlen(path));
+
+    if (row == NULL || strcmp(row->path, path) != 0) {
+        fail_msg("%s has no row", path);
+    }
+}
+
+static void each_method_and_route_has_a_row_of_its_own(void **state)
+{
+    size_t n = 0;
+
+    for (; etcd_rpc_path(n) != NULL; n++) {
+        expect_own_row(&etcd_rpc_rights, etcd_rpc_path(n));
+    }
+    assert_int_equal(n, etcd_rpc_rights.n);
+    for (n = 0; etcd_route_path(n) != NULL; n++) {
+        expect_own_row(&etcd_rights, etcd_route_path(n));
+    }
+    assert_int_equal(n + 2, etcd_rights.n); /* And /version and /health */
+}
+
+static int node_start(void **state)
+{
+    char listen[64];
+
+    snprintf(address, sizeof(address), "127.0.0.1:%u", port_free());
+    snprintf(listen, sizeof(listen), "--etcd-listen=%s", address);
+    cluster = cluster_start(1, (const char *const[]){listen, NULL});
+    cluster_wait_leader(cluster);
+    rights_open(&rights, cluster_address(cluster, 0));
+    rights_do(&rights, "PUT", "/users/ann", "{'password':'right'}");
+    root_ask("/v3/lease/grant", "{'TTL': 9999, 'ID': 2}");
+    root_ask("/v3/lease/grant", "{'TTL': 9999, 'ID': 3}");
+    return 0;
+}
+
+static void the_node_stops_cleanly(void **state)
+{
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_method_and_route_has_a_row_of_its_own),
+        cmocka_unit_test(each_method_of_grpc_needs_its_rights),
+        cmocka_unit_test(each_path_and_websocket_needs_its_rights),
+        cmocka_unit_test(the_node_stops_cleanly),
+    };
+    return cmocka_run_group_tests(tests, node_start, cluster_teardown);
+}
