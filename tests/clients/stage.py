@@ -6,8 +6,10 @@ Its environment has, as HOST:PORT:
 
   STORY_HTTP, STORY_ETCD, STORY_DNS  http-listen, etcd-listen and dns-listen of a follower
   STORY_HTTP_ALL, STORY_ETCD_ALL     those of all nodes, with commas; the leader comes last
+  STORY_SPARE                        three free addresses, with commas, for a node of the story's own
   STORY_REAL_ETCD                    an empty etcd, if the name of the story's folder begins with "etcd"
 
+STORY_TIERKVD is the server's program; `tierkv` lies beside it.
 STORY_SEED is a number for random choices. STORY_LONG is empty in the short form.
 """
 import json
@@ -116,7 +118,8 @@ def main(program: str, story: list[str]) -> bool:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tierkv-clients-")))
         etcd = start_etcd(stack, folder) if Path(story[0]).parent.name.startswith("etcd") else None
         nodes = start_cluster(stack, folder, program)
-        environment = {"STORY_SEED": seed}
+        environment = {"STORY_SEED": seed, "STORY_TIERKVD": os.path.abspath(program)}
+        environment["STORY_SPARE"] = ",".join(free_address(stack) for _ in range(3))
         for kind in ("http", "etcd", "dns"):
             environment[f"STORY_{kind.upper()}"] = nodes[0].addresses[kind]
             environment[f"STORY_{kind.upper()}_ALL"] = ",".join(node.addresses[kind] for node in nodes)

@@ -1,5 +1,5 @@
-/* Any bytes from a client of etcd's protocol buffers either are refused or read as a transaction. What is
- * written from it reads as the same again. */
+/* Any bytes from a client of etcd's protocol buffers either are refused or read as a transaction, or as
+ * a request of the Auth service. What is written from it reads as the same again. */
 #include "api/etcd/proto_read.h"
 
 #include <assert.h>
@@ -82,32 +82,68 @@ static void txn_write(struct text *text, const struct etcd_txn *txn)
     ops_write(text, 3, &txn->failure);
 }
 
-/* False: the bytes are refused. */
-static bool read_and_write(struct etcd_bytes message, struct text *ret_text)
+static void auth_write(struct text *text, const struct etcd_auth *auth)
+{
+    const struct etcd_permission *permission = &auth->permission;
+
+    assert(permission->type <= ETCD_READ_WRITE);
+    proto_put_bytes(text, 1, auth->name);
+    proto_put_bytes(text, 2, auth->password);
+    proto_put_bytes(text, 2, auth->role);
+    if (auth->no_password) {
+        const size_t begin = proto_begin(text, 3);
+        proto_put_number(text, 1, 1);
+        proto_end(text, begin);
+    }
+    const size_t begin = auth->has_permission ? proto_begin(text, 2) : 0;
+    proto_put_number(text, 1, permission->type);
+    proto_put_bytes(text, 2, permission->key);
+    proto_put_bytes(text, 3, permission->range_end);
+    if (auth->has_permission) {
+        proto_end(text, begin);
+    }
+}
+
+/* AUTH_VERBS_N stands for a transaction. False: the bytes are refused. */
+static bool read_and_write(enum etcd_auth_verb verb, struct etcd_bytes message,
+                           struct text *ret_text)
 {
     struct arena arena = {.bytes_max = SIZE_MAX};
     struct proto_reader reader = {.arena = &arena};
-    struct etcd_txn txn;
+    struct etcd_txn txn = {0};
+    struct etcd_auth auth = {.verb = verb};
 
-    proto_read_txn(&reader, message, &txn);
+    if (verb == AUTH_VERBS_N) {
+        proto_read_txn(&reader, message, &txn);
+    } else {
+        proto_read_auth(&reader, message, &auth);
+    }
     if (reader.code == 0) {
         txn_write(ret_text, &txn);
+        auth_write(ret_text, &auth);
         assert(!ret_text->failed);
     }
     arena_clear(&arena);
     return reader.code == 0;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void message_try(enum etcd_auth_verb verb, struct etcd_bytes message)
 {
     struct text first = {0}, second = {0};
 
-    if (read_and_write((struct etcd_bytes){(const char *)data, size}, &first)) {
-        bool again = read_and_write((struct etcd_bytes){first.bytes, first.n}, &second);
+    if (read_and_write(verb, message, &first)) {
+        bool again = read_and_write(verb, (struct etcd_bytes){first.bytes, first.n}, &second);
         assert(again && first.n == second.n &&
                (first.n == 0 || memcmp(first.bytes, second.bytes, first.n) == 0));
     }
     free(first.bytes);
     free(second.bytes);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    for (unsigned verb = 0; verb <= AUTH_VERBS_N; verb++) {
+        message_try((enum etcd_auth_verb)verb, (struct etcd_bytes){(const char *)data, size});
+    }
     return 0;
 }

@@ -76,3 +76,64 @@ says 'with --join' ours member add n3 --peer-urls="http://$STORY_HTTP"
 says "member not found" etcdctl --endpoints="${STORY_ETCD_ALL##*,}" member remove 1234
 follower=$(ours endpoint status | cut -d, -f2)
 says 'Leadership transferred' all move-leader "${follower# }"
+
+# Users and roles
+same user add root:first
+same auth enable
+export ETCDCTL_USER=root:first
+same role add app
+same role grant-permission app readwrite app/ --prefix
+same role grant-permission app read shared
+same role grant-permission app write x --from-key
+same role add all
+same role grant-permission all read "" --prefix
+same role get all
+same user add ann:secret
+same user add web --no-password
+same user grant-role ann app
+same user get ann --detail
+same user list
+same role revoke-permission app x --from-key
+ETCDCTL_USER=ann:secret
+same put app/1 one
+same get app/ --prefix
+same get app --prefix
+same put shared no
+same user get ann --detail
+same user list
+same lock --ttl=600 app/door echo inside
+says 'permission denied' ours watch other
+says '^PUT app/1 one' begins 3 watch app/1 --rev="$(ours get app/1 -w fields | field ModRevision)"
+says '(is healthy.*){3}status 0' all endpoint health
+says '(http://127.0.0.1:[0-9]+, [0-9a-f]+, 3\.5.*){3}status 0' ours endpoint status --cluster
+ETCDCTL_USER=ann:wrong
+same get app/1
+unset ETCDCTL_USER
+same get app/1
+same --user=root:first auth disable
+same get app/1
+
+# TLS, on a node of its own. From another machine only the certificate of root could add the first user.
+IFS=, read -r http raft secure <<<"$STORY_SPARE"
+for wish in init "node secure 127.0.0.1" "client root" "client web"; do
+    # shellcheck disable=SC2086
+    "${STORY_TIERKVD%d}" certificates $wish >/dev/null
+done
+"$STORY_TIERKVD" --data-dir=data --node-id=secure --http-listen="$http" --raft-listen="$raft" --etcd-listen="$secure" \
+    --tls-certificate=certificates/secure.pem --tls-key=certificates/secure.key --tls-authority=certificates/ca.pem 2>secure.log &
+tls() { etcdctl --endpoints="https://$secure" --cacert=certificates/ca.pem "$@"; }
+as() { tls --cert="certificates/$1.pem" --key="certificates/$1.key" "${@:2}"; }
+for ((i = 0; i < 20; i++)); do tls endpoint health &>/dev/null && break; done
+says 'created' as root user add root:first
+says 'Enabled' as root auth enable
+as root role add app
+as root role grant-permission app readwrite app/ --prefix
+as root user add web --no-password
+as root user grant-role web app
+says '^OK' as web put app/1 one
+says 'permission denied' as web put other one
+says 'user name is empty' tls get app/1
+says '^OK' as web --user=root:first put other one
+says "https://$raft, https://$secure" as web member list
+says 'is healthy.*status 0' as web endpoint health --cluster
+kill "$!" && wait "$!"
