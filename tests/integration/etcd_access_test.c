@@ -256,6 +256,7 @@ static void leases_of_others_are_neither_listed_nor_used(void **state)
     root_do("/v3/kv/put", "{'key': <a/1>, 'lease': 2}");
     assert_true(shows(rights.root, "/v3/lease/leases", "{}", "[{\"ID\":\"1\"},{\"ID\":\"2\"}]"));
     assert_true(shows(token, "/v3/lease/leases", "{}", "[{\"ID\":\"2\"}]"));
+    expect(7, token, RPC "Lease/LeaseKeepAlive", "{'ID#1': 1}");
     expect(7, token, "/v3/lock/lock", "{'name': <a/door>, 'lease': 1}");
     expect(7, token, "/v3/kv/txn",
            "{'success': [{'request_put': {'key': <a/1>, 'lease': 2}},"
@@ -371,6 +372,7 @@ static void permissions_are_grants_of_roles(void **state)
             "{'name': 'r', 'perm': {'permType': 'WRITE', 'key': <p/>, 'range_end': <p0>}}");
     expect(3, rights.root, "/v3/auth/role/grant",
            "{'name': 'r', 'perm': {'key': <b>, 'range_end': <a>}}");
+    assert_true(shows(rights.root, "/v3/auth/role/grant", "{'name': 'r'}", "permission not given"));
     rights_http(rights.root, (struct http_request){.address = address, .path = "/roles/r"},
                 &answer);
     char *grants = rights_quoted("[{'key':'k','allow':['read','watch']},{'prefix':'p/"

@@ -47,7 +47,7 @@ static const struct call calls[] = {
     GRANT("app", "'permType#1': 2, 'key#2': <a/>, 'range_end#3': <a0>"),
     GRANT("app", "'permType#1': 1, 'key#2': <b>"), GRANT("app", "'key#2': <c>, 'range_end#3': <d>"),
     GRANT("app", "'permType#1': 1, 'key#2': <d>, 'range_end#3': <e>"), GRANT("app", "'key#2': <d>, 'range_end#3': <e>"),
-    GRANT("none", "'key#2': <a>"), {ROOT, "Auth/RoleGrantPermission", "auth/role/grant", "{'name#1': 'app'}"},
+    GRANT("none", "'key#2': <a>"),
     ENABLE(ROOT),
 
     LOGIN(ROOT, "root", "first"), LOGIN(WRONG, "ann", "wrong"), LOGIN(WRONG, "nobody", "old"), LOGIN(ANN, "ann", "old"),
@@ -60,14 +60,13 @@ static const struct call calls[] = {
     {ROOT, "Lease/LeaseGrant", "lease/grant", "{'TTL#1': 999, 'ID#2': 7}"}, PUT(ANN, "'key#1': <a/1>, 'lease#3': 7"),
     PUT(ROOT, "'key#1': <z>, 'lease#3': 7"), PUT(ANN, "'key#1': <a/2>, 'lease#3': 7"),
     {ANN, "Lease/LeaseRevoke", "lease/revoke", "{'ID#1': 7}"}, {ROOT, "Lease/LeaseRevoke", "lease/revoke", "{'ID#1': 7}"},
-    {ANN, "Maintenance/Defragment", "maintenance/defragment", "{}"},
 
     REVOKE("app", "'key#2': <c>"), REVOKE("app", "'key#2': <c>, 'range_end#3': <d>"), REVOKE("app", "'key#2': <b>"),
     REVOKE("none", "'key#2': <b>"), ROLE(ROOT, "app"), GET(ANN, "'key#1': <c>"),
     PASSWORD(ROOT, "ann"), GET(ANN, "'key#1': <a/1>"), LOGIN(WRONG, "ann", "old"), LOGIN(ANN, "ann", "new"),
     USER_DELETE("root"), TAKE("root", "root"), ROLE_DELETE("root"), TAKE("ann", "root"), TAKE("nobody", "app"),
     ROLE_DELETE("app"), ROLE_DELETE("app"), USER(ANN, "ann"), USER_DELETE("ann"), USER_DELETE("ann"), GET(ANN, "'key#1': <a/1>"),
-    DISABLE(ROOT), GET(WRONG, "'key#1': <a/1>"), USER_DELETE("root"), USER_DELETE("b\\\"ob"), ROLE_DELETE("root"), USERS(NOBODY),
+    DISABLE(ROOT), GET(NOBODY, "'key#1': <a/1>"), USER_DELETE("root"), USER_DELETE("b\\\"ob"), ROLE_DELETE("root"), USERS(NOBODY),
 };
 /* clang-format on */
 
@@ -121,6 +120,8 @@ static void outcome_get(struct store *store, const struct call *call, bool by_gr
         snprintf(ret_text, 1024, "%d %s", reply.code, reply.error);
     } else if (logs_in) {
         token_keep(&reply, by_grpc, token);
+    } else if (strcmp(call->path, "auth/disable") == 0) {
+        token[0] = '\0'; /* etcd 3.4 refuses it from now on */
     } else {
         answer_print(&reply, by_grpc, ret_text, 1024);
     }

@@ -230,20 +230,27 @@ static enum step renewed(struct call *call)
     return fail_or(call, STEP_DONE);
 }
 
-/* A stream of renewals may outlast the right that it had at its beginning. */
 static enum step renew(struct call *call)
 {
-    if (!permit(call, RIGHTS_ON_LEASES, (struct scope){.shape = SCOPE_SOME}) ||
-        !id_permit(call, call->lease.id)) {
-        return STEP_DONE;
-    }
     return submit(call, replica_lease_new(REPLICA_LEASE_RENEW, call->lease.id), renewed);
+}
+
+/* A stream of renewals may outlast the right that it had at its beginning. */
+static enum step renew_begin(struct call *call)
+{
+    if (permit_is_admin(call)) {
+        return renew(call);
+    }
+    arena_clear(&call->work);
+    return permit(call, RIGHTS_ON_LEASES, (struct scope){.shape = SCOPE_SOME})
+               ? etcd_call_lease_permit(call, call->lease.id, renew)
+               : STEP_DONE;
 }
 
 void etcd_call_lease_keep_alive(struct call *call, int64_t id)
 {
     call->lease = (struct etcd_lease_answer){.id = (uint64_t)id};
-    call->resume = renew;
+    call->resume = renew_begin;
 }
 
 static bool key_take(struct call *call, const struct tiers_row *row)

@@ -8,8 +8,7 @@ static enum verdict previous_check(struct watch *watch, const struct range_keys 
     const struct watches *watches = watch->watches;
 
     return watch->filter.prev_kv
-               ? caller_check(watches->loop, watches->caller, RIGHT_READ,
-                              scope_keys(keys->from, keys->from_len, keys->to, keys->to_len))
+               ? caller_check(watches->loop, watches->caller, RIGHT_READ, subscriber_scope(keys))
                : VERDICT_ALLOWED;
 }
 
@@ -30,8 +29,7 @@ const char *watch_refusal(struct watch *watch, const struct range_keys *keys)
 {
     const struct watches *watches = watch->watches;
     enum verdict verdict =
-        caller_check(watches->loop, watches->caller, RIGHT_WATCH,
-                     scope_keys(keys->from, keys->from_len, keys->to, keys->to_len));
+        caller_check(watches->loop, watches->caller, RIGHT_WATCH, subscriber_scope(keys));
 
     verdict = verdict == VERDICT_ALLOWED ? previous_check(watch, keys) : verdict;
     return verdict == VERDICT_ALLOWED   ? NULL

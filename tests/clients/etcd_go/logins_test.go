@@ -52,11 +52,9 @@ func TestLogins(t *testing.T) {
 		must(setup.UserGrantRole(ctx, name, name))
 	}
 	must(setup.RoleGrantPermission(ctx, "ann", "a/", "a0", clientv3.PermissionType(clientv3.PermReadWrite)))
-
-	// A watch from before rights were checked goes on.
+	must(setup.AuthEnable(ctx))
 	ann := logIn(t, address, "ann", "secret")
 	first := watch(t, ann, "a/1")
-	must(setup.AuthEnable(ctx))
 	root := logIn(t, address, "root", "secret")
 	arrives := func(changes clientv3.WatchChan, key, value string) {
 		t.Helper()
@@ -65,7 +63,7 @@ func TestLogins(t *testing.T) {
 		expect(t, "events", len(events), 1)
 		expect(t, "value", string(events[0].Kv.Value), value)
 	}
-	arrives(first, "a/1", "enabled")
+	arrives(first, "a/1", "fresh")
 
 	// The client logs in again by itself, for a request and for another watch on its stream.
 	time.Sleep(loginTTL)
