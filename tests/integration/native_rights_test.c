@@ -285,6 +285,37 @@ static void the_node_stops_cleanly(void **state)
     cluster_stop(cluster);
 }
 
+/* ---- Nodes ---- */
+
+static long join_as(const struct cluster *secure, const char *as, const char *path, const char *id)
+{
+    char body[256];
+    snprintf(body, sizeof(body), "{\"id\":\"%s\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}", id,
+             cluster_address(secure, 0), cluster_raft_address(secure, 0));
+    return http_status((struct http_request){.address = cluster_address(secure, 0),
+                                             .method = "POST",
+                                             .path = path,
+                                             .body = body,
+                                             .as = as});
+}
+
+static void the_certificate_of_a_node_joins_only_under_its_own_name(void **state)
+{
+    struct cluster *secure = cluster_new(2, NULL);
+    cluster_use_tls(secure);
+    cluster_node_run(secure, 0);
+    http_use_tls(cluster_folder(secure), NULL);
+    struct rights admin;
+    rights_open(&admin, cluster_address(secure, 0));
+
+    assert_int_equal(join_as(secure, "n0", "/join", "n0"), 200);
+    assert_int_equal(join_as(secure, "n1", "/join", "n0"), 403);
+    assert_int_equal(join_as(secure, "n1", "/observers", "n0"), 403);
+    assert_int_equal(join_as(secure, "n1", "/members/n0/replace", "n1"), 403);
+    assert_int_equal(join_as(secure, "n1", "/join", "n1"), 409); /* The addresses are taken */
+    cluster_stop(secure);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +323,7 @@ int main(void)
         cmocka_unit_test(the_port_for_consul_is_no_way_around),
         cmocka_unit_test(answers_for_a_hidden_key_are_the_same_whether_it_exists_or_not),
         cmocka_unit_test(the_node_stops_cleanly),
+        cmocka_unit_test(the_certificate_of_a_node_joins_only_under_its_own_name),
     };
     return cmocka_run_group_tests(tests, start, cluster_teardown);
 }

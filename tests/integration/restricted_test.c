@@ -210,6 +210,20 @@ static void a_lease_beyond_one_look_up_needs_the_right_on_all_keys(void **state)
     assert_int_equal(ask(writer, "DELETE", "/lease/3", NULL), 200);
 }
 
+static void a_stranger_cannot_end_a_session_of_consul_as_a_lease(void **state)
+{
+    char path[64];
+    const char *writer = rights_user(&rights, "writer", ROLE(ALL_ON("")));
+
+    assert_int_equal(ask(ann, "PUT", "/v1/session/create", NULL), 200);
+    assert_int_equal(ask(rights.root, "POST", "/v3/lease/leases", "{}"), 200);
+    const char *id = strstr(last.body, "\"ID\":\"");
+    assert_non_null(id);
+    snprintf(path, sizeof(path), "/lease/%llu", strtoull(id + strlen("\"ID\":\""), NULL, 10));
+    assert_int_equal(ask(bob, "DELETE", path, NULL), 403);
+    assert_int_equal(ask(writer, "DELETE", path, NULL), 200);
+}
+
 /* Returns the id of the lock's own lease. */
 static unsigned long long lock_take(const char *token, const char *path)
 {
@@ -315,6 +329,7 @@ int main(void)
         cmocka_unit_test(a_list_at_a_revision_shows_no_hidden_key_that_is_gone),
         cmocka_unit_test(a_cursor_gives_no_right),
         cmocka_unit_test(a_right_on_a_longest_key_holds_for_lists_and_watches),
+        cmocka_unit_test(a_stranger_cannot_end_a_session_of_consul_as_a_lease),
         cmocka_unit_test(nobody_gets_power_over_keys_through_their_lease),
         cmocka_unit_test(a_lease_beyond_one_look_up_needs_the_right_on_all_keys),
         cmocka_unit_test(releasing_a_lock_ends_its_lease_only_with_the_right_on_its_keys),

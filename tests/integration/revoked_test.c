@@ -7,7 +7,6 @@
 #include "lib/wire.h"
 
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +25,7 @@ static size_t follower;
 struct pending {
     int fd;
     size_t n;
-    char text[16384]; /* What has come so far */
+    char text[16384]; /* What has come so far; of much, the end */
 };
 
 static void pending_begin(struct pending *pending, const char *token, const char *request,
@@ -41,11 +40,16 @@ static void pending_begin(struct pending *pending, const char *token, const char
     assert_true(wire_write(pending->fd, text, (size_t)n));
 }
 
-/* Reads until that text has come; NULL: until the end. */
+/* Reads until that text has come; NULL: until the end. No secret may come. */
 static void pending_read(struct pending *pending, const char *text)
 {
     while (text == NULL || strstr(pending->text, text) == NULL) {
         assert_int_equal(poll(&(struct pollfd){pending->fd, POLLIN, 0}, 1, HTTP_TIMEOUT_MS), 1);
+        if (pending->n > sizeof(pending->text) / 2) {
+            const size_t kept = sizeof(pending->text) / 4;
+            memmove(pending->text, pending->text + pending->n - kept, kept);
+            pending->n = kept;
+        }
         const ssize_t n =
             read(pending->fd, pending->text + pending->n, sizeof(pending->text) - 1 - pending->n);
         if (n <= 0) {
@@ -53,15 +57,17 @@ static void pending_read(struct pending *pending, const char *text)
             return;
         }
         pending->n += (size_t)n;
+        pending->text[pending->n] = '\0';
+        assert_null(strstr(pending->text, "secret"));
     }
 }
 
-/* The answer has that text, and no secret. */
+/* The answer has that text. */
 static void pending_end(struct pending *pending, const char *text)
 {
     pending_read(pending, NULL);
     close(pending->fd);
-    if (strstr(pending->text, text) == NULL || strstr(pending->text, "secret") != NULL) {
+    if (strstr(pending->text, text) == NULL) {
         fail_msg("expected %s: %s", text, pending->text);
     }
 }
@@ -76,6 +82,15 @@ static bool follower_says(const char *path, const char *text)
     const bool says = strstr(answer.body, text) != NULL;
     http_free(&answer);
     return says;
+}
+
+static long follower_status(const char *token, const char *method, const char *path,
+                            const char *body)
+{
+    return rights_status(token, (struct http_request){.address = cluster_address(cluster, follower),
+                                                      .method = method,
+                                                      .path = path,
+                                                      .body = body});
 }
 
 static void waiting_expect(int n)
@@ -93,7 +108,8 @@ struct watches {
 
 static void watches_begin(struct watches *watches, const char *token)
 {
-    rights_do(&rights, "DELETE", "/key/a/k", NULL);
+    /* The follower answers once it has applied this and all writes before. */
+    assert_int_equal(follower_status(rights.root, "DELETE", "/key/a/k", NULL), 200);
     pending_begin(&watches->poll, token, "GET /watch?key=a/k&wait=10m", "", "");
     pending_begin(&watches->stream, token, "GET /watch?prefix=a/", STREAM, "");
     pending_begin(&watches->key, token, "GET /key/a/k?after=0&wait=10m", "", "");
@@ -146,6 +162,26 @@ static void waiting_for_a_key_ends_with_the_right_read(void **state)
     }
 }
 
+/* The state is far larger than the buffers of the connection, and the client reads only later. */
+static void a_stream_ends_within_the_state_that_it_sends_first(void **state)
+{
+    static char value[256 << 10];
+    memset(value, 'v', sizeof(value) - 1);
+    for (int i = 0; i < 48; i++) {
+        char path[32];
+        snprintf(path, sizeof(path), "/key/a/large/%d", i);
+        rights_do(&rights, "PUT", path, value);
+    }
+    rights_do(&rights, "PUT", "/key/a/large/last", "secret");
+    struct pending stream;
+    pending_begin(&stream, rights_user(&rights, "ann", ROLE("'read','watch'")),
+                  "GET /watch?prefix=a/large/&initial=true&wait=1m", STREAM, "");
+    pending_read(&stream, "event: put");
+    rights_user(&rights, "ann", ROLE("'watch'"));
+    pending_end(&stream, "\"forbidden\"");
+    rights_do(&rights, "DELETE", "/key?prefix=a/large/", NULL);
+}
+
 /* On a slow machine the login may end before the watch begins. The codes are the same. */
 static void watches_end_with_their_login(void **state)
 {
@@ -173,15 +209,6 @@ static void watches_end_with_their_login(void **state)
 
 /* ---- Locks ---- */
 
-static long follower_status(const char *token, const char *method, const char *path,
-                            const char *body)
-{
-    return rights_status(token, (struct http_request){.address = cluster_address(cluster, follower),
-                                                      .method = method,
-                                                      .path = path,
-                                                      .body = body});
-}
-
 static void a_waiter_whose_right_ends_gives_the_lock_back(void **state)
 {
     static const char *const bodies[] = {"{\"wait\":\"10m\",\"ttl\":3600}",
@@ -202,6 +229,28 @@ static void a_waiter_whose_right_ends_gives_the_lock_back(void **state)
         WAIT_UNTIL(follower_status(rights.root, "GET", "/key/a/lock", NULL) == 404);
     }
     assert_int_equal(follower_status(rights.root, "GET", "/lease/5", NULL), 200);
+}
+
+/* Only over HTTP/2 does the server learn at once that a client has left. */
+static void a_waiter_that_has_left_gives_the_lock_back_too(void **state)
+{
+    const char *token = rights_user(&rights, "ann", ROLE("'lock'"));
+    rights_do(&rights, "POST", "/lock/a/left", "{'ttl':3600}");
+    rights_do(&rights, "POST", "/lease", "{'ttl':3600,'lease':8}");
+    assert_int_equal(
+        rights_status(token, (struct http_request){.address = cluster_address(cluster, follower),
+                                                   .method = "POST",
+                                                   .path = "/lock/a/left",
+                                                   .body = "{\"wait\":\"10m\",\"lease\":8}",
+                                                   .version = HTTP_2,
+                                                   .timeout_ms = 500}),
+        0);
+    assert_int_equal(follower_status(token, "POST", "/lock/a/left", "{\"wait\":\"200ms\"}"), 409);
+
+    rights_user(&rights, "ann", ROLE("'read'"));
+    rights_do(&rights, "DELETE", "/key/a/left", NULL);
+    assert_int_equal(follower_status(rights.root, "POST", "/lock/a/left", "{\"wait\":\"30s\"}"),
+                     200);
 }
 
 /* ---- Forwarding ---- */
@@ -269,6 +318,7 @@ static int start(void **state)
 static void the_nodes_stop_cleanly(void **state)
 {
     cluster_node_stop(cluster, follower);
+    cluster_kill(cluster); /* The leader would wait for a successor */
     cluster_stop(cluster);
 }
 
@@ -278,8 +328,10 @@ int main(void)
         cmocka_unit_test(watches_get_no_event_after_their_right_has_ended),
         cmocka_unit_test(quiet_watches_end_with_their_user),
         cmocka_unit_test(waiting_for_a_key_ends_with_the_right_read),
+        cmocka_unit_test(a_stream_ends_within_the_state_that_it_sends_first),
         cmocka_unit_test(watches_end_with_their_login),
         cmocka_unit_test(a_waiter_whose_right_ends_gives_the_lock_back),
+        cmocka_unit_test(a_waiter_that_has_left_gives_the_lock_back_too),
         cmocka_unit_test(a_follower_redirects_no_request_about_keys_that_has_credentials),
         cmocka_unit_test(a_follower_makes_a_backup_with_all_acknowledged_writes),
         cmocka_unit_test(the_nodes_stop_cleanly),

@@ -21,7 +21,7 @@ static struct scope scope_all(void)
     return scope_keys("", 0, "", 0);
 }
 
-bool lease_rights_are_total(struct loop *loop, const struct caller *caller)
+static bool may_all_keys(struct loop *loop, const struct caller *caller)
 {
     return caller_has(loop, caller, LEASE_RIGHTS, scope_all());
 }
@@ -30,9 +30,10 @@ bool lease_rights_are_total(struct loop *loop, const struct caller *caller)
 static bool lack_find(struct loop *loop, const struct caller *caller,
                       const struct replica_lease *lease, struct scope *ret_scope)
 {
-    if (lease->more_keys) {
+    const bool is_session = lease->text_len > 0 && strcmp(lease->text, LEASE_TEXT_LOCK) != 0;
+    if (lease->more_keys || is_session) {
         *ret_scope = scope_all();
-        return !lease_rights_are_total(loop, caller);
+        return !may_all_keys(loop, caller);
     }
     for (size_t i = 0; i < lease->n_keys; i++) {
         *ret_scope = scope_key(lease->keys[i].bytes, lease->keys[i].len);
@@ -128,7 +129,7 @@ static int uses_compare(const void *left, const void *right)
 void lease_rights_check(struct request *request, struct lease_use *uses, size_t n,
                         void (*allowed)(struct request *request))
 {
-    if (n == 0 || lease_rights_are_total(request->loop, request->caller)) {
+    if (n == 0 || may_all_keys(request->loop, request->caller)) {
         allowed(request);
         return;
     }

@@ -3,12 +3,15 @@
  * which the lease's client has no right, and so keep that client from renewing it.
  *
  * A look-up returns REPLICA_LEASE_KEYS_MAX keys. A larger lease needs the right on all keys that there can
- * be, and other callers cannot make one. Runs on the loop's thread. */
+ * be, and other callers cannot make one. So does a session of Consul, which has an owner.
+ * Runs on the loop's thread. */
 #ifndef TIERKV_API_NATIVE_LEASE_RIGHTS_H
 #define TIERKV_API_NATIVE_LEASE_RIGHTS_H
 
 #include "http/caller.h"
 #include "http/request.h"
+
+#define LEASE_TEXT_LOCK "lock" /* Of a lease that was made for a lock. Sessions have other texts */
 
 struct lease_use {
     uint64_t lease;
@@ -16,8 +19,6 @@ struct lease_use {
     size_t key_len;
 };
 
-/* Whether the caller may use every lease, so that nothing needs a look-up. */
-bool lease_rights_are_total(struct loop *loop, const struct caller *caller);
 /* Whether the caller may use the lease that a REPLICA_LEASE_GET has found. */
 bool lease_rights_hold(struct loop *loop, const struct caller *caller,
                        const struct replica_lease *lease);

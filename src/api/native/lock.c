@@ -12,6 +12,7 @@
 #include "api/native/keys.h"
 #include "api/native/lease.h"
 #include "api/native/lease_rights.h"
+#include "api/native/lock_wait.h"
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "http/base64.h"
@@ -26,7 +27,6 @@
 
 #define TTL_MS_DEFAULT 15000
 #define WAIT_MS_MAX    600000
-#define LEASE_TEXT     "lock" /* Of leases that are made here */
 
 /* In the request's pool. */
 struct taking {
@@ -175,8 +175,17 @@ static void locked(struct request *request, const struct replica_operation *oper
     request_read(request);
 }
 
+static void abandoned(const struct request *request, uint64_t lease)
+{
+    if (!caller_has(request->loop, request->caller, RIGHT_LOCK,
+                    scope_key(request->key, request->key_len))) {
+        send_off(request, release_new(request, lease));
+    }
+}
+
 static void lock_submit(struct request *request)
 {
+    static const struct lock_wait_type wait_type = {locked, abandoned};
     const struct taking *taking = request->own;
     const struct command_op ops[] = {{.type = COMMAND_OP_GUARD,
                                       .options = COMMAND_GUARD(COMMAND_IS_DATA, COMMAND_EQUAL),
@@ -196,7 +205,12 @@ static void lock_submit(struct request *request)
         lock->wait_ms = taking->wait_ms;
     }
     request->no_timeout = taking->wait_ms > 0;
-    request_submit(request, lock, locked);
+    if (taking->wait_ms > 0 && !taking->is_made &&
+        identity_is_checked(loop_grants(request->loop), &request->caller->identity)) {
+        lock_wait_submit(request, lock, taking->lease, &wait_type);
+    } else {
+        request_submit(request, lock, locked);
+    }
 }
 
 static void leased(struct request *request, const struct replica_operation *operation)
@@ -224,8 +238,8 @@ static void present_read(struct request *request, int status, const struct tiers
         value_answer_error(request_take(request), loop, status);
     } else if (taking->is_made) {
         request->vanished = lease_give_up;
-        request_submit(request, replica_lease_set_new(taking->lease, taking->ttl_ms, LEASE_TEXT),
-                       leased);
+        request_submit(
+            request, replica_lease_set_new(taking->lease, taking->ttl_ms, LEASE_TEXT_LOCK), leased);
     } else {
         lease_rights_check_one(request,
                                (struct lease_use){taking->lease, request->key, request->key_len},
@@ -360,7 +374,7 @@ static void lease_found(struct request *request, const struct replica_operation 
     } else if (operation->status != 0) {
         respond_replica_error(request, operation->status, true);
     } else {
-        giving->ends_lease = strcmp(operation->lease->text, LEASE_TEXT) == 0 &&
+        giving->ends_lease = strcmp(operation->lease->text, LEASE_TEXT_LOCK) == 0 &&
                              lease_rights_hold(request->loop, request->caller, operation->lease);
         request_submit(request, release_new(request, giving->lease), released);
     }
