@@ -14,7 +14,7 @@
 #define CLI_EXITS(X)                                                                               \
     X(CLI_OK, 0, "done")                                                                           \
     X(CLI_NO, 1,                                                                                   \
-      "no: there is no such key or member, a condition does not hold, or something differs")       \
+      "no: there is no such key, member or user, a condition does not hold, or something differs") \
     X(CLI_USAGE, 2, "the command line is wrong")                                                   \
     X(CLI_UNAVAILABLE, 3, "no server answered, or the cluster cannot serve now")                   \
     X(CLI_REFUSED, 4, "the server refused the request")                                            \
@@ -29,6 +29,14 @@ enum cli_exit {
 
 #define CLI_ENDPOINTS_DEFAULT "127.0.0.1:8091"
 
+#define CLI_ITEMS_MAX 64
+
+/* An option of user or role. Some may be repeated, and their order counts. */
+struct cli_item {
+    const char *option; /* Its name */
+    const char *text;   /* "" for an option without an argument */
+};
+
 /* What the options say: see options.c. Numbers are 0 unless they are given. */
 struct cli {
     const char *endpoints;
@@ -41,6 +49,9 @@ struct cli {
     const char *folder; /* Of certificates */
     uint64_t days;
     bool renew;
+    struct cli_item items[CLI_ITEMS_MAX];
+    size_t n_items;
+    bool was_unchecked; /* Rights were not checked before this command */
     enum tierkv_level level;
     struct tierkv_security security; /* See identity.h */
     const char *token_file, *password_file;
@@ -56,7 +67,8 @@ struct cli_verb {
     int (*run)(struct cli *cli, char **arguments, int n);
     const char *details; /* For its own help: paragraphs, after the options; may be NULL */
     bool has_command;    /* Everything from the first argument on is taken as it stands */
-    bool is_local;       /* It needs no client */
+    bool is_local;       /* It needs no client, or opens it itself */
+    const char *actions; /* For completion: its first argument is one of these words. May be NULL */
 };
 /* Ends with an entry whose name is NULL. Before that come those that nobody types: they have no help. */
 extern const struct cli_verb cli_verbs[];
@@ -66,6 +78,7 @@ const struct cli_verb *cli_verb_find(const char *name);
 /* Says on standard error what a TIERKV_ code means here and returns the exit code for it. */
 int cli_report(const struct cli *cli, int error);
 
+int cli_run_auth(struct cli *cli, char **arguments, int n);
 int cli_run_backup(struct cli *cli, char **arguments, int n);
 int cli_run_certificates(struct cli *cli, char **arguments, int n);
 int cli_run_delete(struct cli *cli, char **arguments, int n);
@@ -77,12 +90,16 @@ int cli_run_import(struct cli *cli, char **arguments, int n);
 int cli_run_lease(struct cli *cli, char **arguments, int n);
 int cli_run_list(struct cli *cli, char **arguments, int n);
 int cli_run_lock(struct cli *cli, char **arguments, int n);
+int cli_run_login(struct cli *cli, char **arguments, int n);
 int cli_run_members(struct cli *cli, char **arguments, int n);
 int cli_run_put(struct cli *cli, char **arguments, int n);
+int cli_run_role(struct cli *cli, char **arguments, int n);
 int cli_run_rollback(struct cli *cli, char **arguments, int n);
 int cli_run_status(struct cli *cli, char **arguments, int n);
 int cli_run_txn(struct cli *cli, char **arguments, int n);
+int cli_run_user(struct cli *cli, char **arguments, int n);
 int cli_run_watch(struct cli *cli, char **arguments, int n);
+int cli_run_whoami(struct cli *cli, char **arguments, int n);
 int cli_run_complete(struct cli *cli, char **arguments, int n);
 
 /* Says that there is no memory. Returns CLI_FAILED. */

@@ -1,5 +1,6 @@
 /* tierkv complete: what may stand at a place of a command line, for the shell (deploy/completion/tierkv).
  * The arguments are the number of the word and all words. Prints one candidate a line. */
+#include "cli/access/access.h"
 #include "cli/identity.h"
 #include "cli/options.h"
 
@@ -53,6 +54,53 @@ static void keys_print(struct cli *cli, const char *word)
     tierkv_client_close(client);
 }
 
+static void words_print(const char *words, const char *word)
+{
+    while (*words != '\0') {
+        const size_t n = strcspn(words, " ");
+        if (strlen(word) <= n && begins(words, word)) {
+            printf("%.*s\n", (int)n, words);
+        }
+        words += n + (words[n] == ' ');
+    }
+}
+
+/* `kind` is "users" or "roles". */
+static void names_print(struct cli *cli, const char *kind, const char *word)
+{
+    json_t *answer = NULL;
+    if (identity_read(cli, false) != CLI_OK ||
+        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &cli->client) != 0 ||
+        access_ask(cli, (struct access_request){.kind = kind}, &answer) != CLI_OK) {
+        return;
+    }
+    const json_t *list = json_object_get(answer, kind);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *name = access_text(json_array_get(list, i), "name");
+        if (begins(name, word)) {
+            puts(name);
+        }
+    }
+    json_decref(answer);
+}
+
+/* `words` begins with the verb. The word to complete is number `at`. */
+static void action_complete(struct cli *cli, const struct cli_verb *verb, char **words, int at)
+{
+    const bool of_user = strcmp(verb->name, "user") == 0, of_role = strcmp(verb->name, "role") == 0;
+    const bool gives = strcmp(words[1], "grant") == 0 || strcmp(words[1], "revoke") == 0;
+    const bool adds = strcmp(words[1], "add") == 0;
+    if (at == 1) {
+        words_print(verb->actions, words[at]);
+    } else if (of_user && (strcmp(words[at - 1], "--role") == 0 || (at == 3 && gives))) {
+        names_print(cli, "roles", words[at]);
+    } else if (of_role && at == 3 && (gives || adds)) {
+        words_print("read write watch lock monitor join admin", words[at]);
+    } else if ((of_user || of_role) && at == 2 && !adds) {
+        names_print(cli, of_user ? "users" : "roles", words[at]);
+    }
+}
+
 int cli_run_complete(struct cli *cli, char **arguments, int n)
 {
     int at = atoi(arguments[0]);
@@ -71,6 +119,8 @@ int cli_run_complete(struct cli *cli, char **arguments, int n)
         cli_options_list(stdout, verb, word);
     } else if (verb == NULL) {
         verbs_print(word);
+    } else if (verb->actions != NULL) {
+        action_complete(cli, verb, words + first, at - first);
     } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]")) {
         keys_print(cli, word);
     }

@@ -6,7 +6,30 @@
 #include <string.h>
 #include <time.h>
 
-static void version_print(const struct tierkv_key_version *version, size_t columns)
+/* Widths of the columns of who made a change, and from where. 0: no version knows it. */
+struct widths {
+    int user, from;
+};
+
+static int width_for(int width, const char *text)
+{
+    return text != NULL && (int)strlen(text) > width ? (int)strlen(text) : width;
+}
+
+/* Returns the number of columns. */
+static int cell_print(const char *text, int width)
+{
+    if (width == 0) {
+        return 0;
+    }
+    text = text != NULL && *text != '\0' ? text : "-";
+    cli_print_line(text, strlen(text), SIZE_MAX);
+    printf("%*s  ", width - (int)strlen(text), "");
+    return width + 2;
+}
+
+static void version_print(const struct tierkv_key_version *version, struct widths widths,
+                          size_t columns)
 {
     char when[32] = "-";
     time_t seconds = (time_t)(version->time_ms / 1000);
@@ -16,6 +39,8 @@ static void version_print(const struct tierkv_key_version *version, size_t colum
         strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
     }
     int used = printf("%-10" PRIu64 "  %-19s  ", version->revision, when);
+    used += cell_print(version->user, widths.user);
+    used += cell_print(version->from, widths.from);
     if (version->deleted) {
         puts("(deleted)");
     } else {
@@ -43,8 +68,13 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
     if (cli->json) {
         code = cli_print_text(versions->json);
     } else {
+        struct widths widths = {0};
         for (size_t i = 0; i < versions->n; i++) {
-            version_print(&versions->versions[i], columns);
+            widths.user = width_for(widths.user, versions->versions[i].user);
+            widths.from = width_for(widths.from, versions->versions[i].from);
+        }
+        for (size_t i = 0; i < versions->n; i++) {
+            version_print(&versions->versions[i], widths, columns);
         }
         code = cli_print_finish();
         if (versions->next != 0) {

@@ -79,7 +79,7 @@ int identity_read(struct cli *cli, bool may_ask)
     files_complete(security);
     names_complete(cli);
     if (security->key != NULL && security->certificate == NULL) {
-        return cli_usage_error("--key needs --certificate", "");
+        return cli_usage_error("--key is the key file of a --certificate, which is missing", "");
     }
     if (security->user != NULL && *security->user != '\0') {
         return password_complete(cli, may_ask);
@@ -114,4 +114,18 @@ int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t 
     const struct tierkv_client_options options = {.endpoints = endpoints,
                                                   .timeout_ms = (uint32_t)timeout_ms};
     return tierkv_client_open_secure(&options, &cli->security, ret_client);
+}
+
+int identity_connect(struct cli *cli)
+{
+    const int code = identity_read(cli, true);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const int status = identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client);
+    if (status == TIERKV_INVALID) {
+        return cli_usage_error("--endpoints must be HOST:PORT[,HOST:PORT]..., not ",
+                               cli->endpoints);
+    }
+    return status == 0 ? CLI_OK : cli_report(cli, status);
 }

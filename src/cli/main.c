@@ -125,6 +125,10 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     if (verb == NULL) {
         return cli_usage_error("unknown command ", argv[at]);
     }
+    /* Before the verb, nobody knew whose option it was. */
+    if (cli->n_items > 0 && strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0) {
+        return cli_usage_error("only user and role take --", cli->items[0].option);
+    }
     int n = argc - *ret_first;
     if (n < verb->n_least || n > verb->n_most) {
         fprintf(stderr, "tierkv: wrong number of arguments; it is: tierkv %s %s\n", verb->name,
@@ -132,20 +136,6 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
         return CLI_USAGE;
     }
     return -1;
-}
-
-static int client_open(struct cli *cli)
-{
-    const int code = identity_read(cli, true);
-    if (code != CLI_OK) {
-        return code;
-    }
-    const int status = identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client);
-    if (status == TIERKV_INVALID) {
-        return cli_usage_error("--endpoints must be HOST:PORT[,HOST:PORT]..., not ",
-                               cli->endpoints);
-    }
-    return status == 0 ? CLI_OK : cli_report(cli, status);
 }
 
 int main(int argc, char **argv)
@@ -164,7 +154,7 @@ int main(int argc, char **argv)
     if (code >= 0 || verb == NULL) {
         return code;
     }
-    code = verb->is_local ? CLI_OK : client_open(&cli);
+    code = verb->is_local ? CLI_OK : identity_connect(&cli);
     if (code == CLI_OK) {
         code = verb->run(&cli, argv + first, argc - first);
     }

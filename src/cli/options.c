@@ -20,6 +20,7 @@ enum kind {
     KIND_TIME,   /* uint64_t, in milliseconds: at most a day */
     KIND_TTL,    /* The same: at most a year */
     KIND_WAIT,   /* The same: at most a day. 0 becomes a millisecond, since 0 means no limit */
+    KIND_ITEM,   /* One more of `items` */
     KIND_LEVEL,
     KIND_STALE,
     KIND_OUTPUT,
@@ -118,6 +119,21 @@ static const struct cli_option options[] = {
      "Lifetime; else 3650 for the authority, and 730 for nodes and clients."},
     {"renew", 0, NULL, KIND_FLAG, AT(renew), "certificates",
      "Replace the key and certificate of a node or client. Without HOST a node keeps its hosts."},
+    {"role", 0, "ROLE", KIND_ITEM, 0, "user",
+     "A role of the user; repeat it, or use commas. '' means none."},
+    {"no-password", 0, NULL, KIND_ITEM, 0, "user",
+     "The user has no password, only tokens or a certificate."},
+    {"password-stdin", 0, NULL, KIND_ITEM, 0, "user",
+     "Read the new password from the first line of standard input."},
+    {"label", 0, "TEXT", KIND_ITEM, 0, "user", "A note on the new token, such as who has it."},
+    {"secret-stdin", 0, NULL, KIND_ITEM, 0, "user",
+     "Keep a token that clients have already: read it from standard input."},
+    {"prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All keys that begin so; '' means all keys."},
+    {"exact", 0, "KEY", KIND_ITEM, 0, "role", "Only this key."},
+    {"from", 0, "KEY", KIND_ITEM, 0, "role", "All keys from this one on."},
+    {"to", 0, "KEY", KIND_ITEM, 0, "role", "Ends the range of --from before this key."},
+    {"service", 0, "NAME", KIND_ITEM, 0, "role", "Only this service."},
+    {"service-prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All services whose names begin so."},
 };
 
 #define OPTIONS_N (sizeof(options) / sizeof(options[0]))
@@ -126,6 +142,16 @@ int cli_usage_error(const char *what, const char *subject)
 {
     fprintf(stderr, "tierkv: %s%s; see tierkv --help\n", what, subject);
     return CLI_USAGE;
+}
+
+const char *cli_item(const struct cli *cli, const char *option)
+{
+    for (size_t i = cli->n_items; i > 0; i--) {
+        if (strcmp(cli->items[i - 1].option, option) == 0) {
+            return cli->items[i - 1].text;
+        }
+    }
+    return NULL;
 }
 
 /* ---- Values ---- */
@@ -207,6 +233,12 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
         return cli_time_read(text, CLI_DAY_MS, to)
                    ? 0
                    : value_error(option, "a time such as 500ms, 5s or 1m, at most a day", text);
+    case KIND_ITEM:
+        if (cli->n_items == CLI_ITEMS_MAX) {
+            return cli_usage_error("too many options such as --", option->name);
+        }
+        cli->items[cli->n_items++] = (struct cli_item){option->name, text != NULL ? text : ""};
+        return 0;
     case KIND_LEVEL:
         return level_read(text, to) ? 0 : value_error(option, "default, consistent or stale", text);
     case KIND_STALE:

@@ -13,6 +13,9 @@ int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_ve
 /* Prints the options that a command takes beside those that all take; verb NULL: the latter. */
 void cli_options_print(FILE *out, const struct cli_verb *verb);
 
+/* The text of the last struct cli_item of this option; NULL: there is none. */
+const char *cli_item(const struct cli *cli, const char *option);
+
 /* For a wrong command line. Returns CLI_USAGE. */
 int cli_usage_error(const char *what, const char *subject);
 

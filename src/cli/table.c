@@ -116,6 +116,49 @@ static const char certificates_details[] =
     "\n"
     "No server is asked. A certificate that was replaced stays valid until its end.\n";
 
+static const char user_details[] =
+    "  user add NAME          Add a user. Asks for its password, unless an option says otherwise.\n"
+    "  user set NAME          Add or change a user. What no option names stays as it is.\n"
+    "  user list              Print all users.\n"
+    "  user show NAME         Print one user, with the ids of its tokens.\n"
+    "  user remove NAME       Remove a user.\n"
+    "  user password [NAME]   Set a new password; without NAME your own.\n"
+    "  user grant NAME ROLE   Give the user one more role.\n"
+    "  user revoke NAME ROLE  Take it away.\n"
+    "  user token NAME        Make a token, and print it. It is never shown again.\n"
+    "  user remove-token NAME ID\n"
+    "                         End a token.\n"
+    "\n"
+    "Rights are checked from the first administrator on:\n"
+    "\n"
+    "  tierkv user add ann --role root\n"
+    "\n"
+    "The roles of the user anonymous hold for everybody.\n";
+
+static const char role_details[] =
+    "  role add NAME [RIGHTS] Add a role.\n"
+    "  role list              Print all roles with their rights.\n"
+    "  role show NAME         Print one of them.\n"
+    "  role remove NAME       Remove a role. Its users lose it.\n"
+    "  role grant NAME RIGHTS Add rights on the cluster, or replace those on a range.\n"
+    "  role revoke NAME [RIGHTS]\n"
+    "                         Take rights on the cluster away, or all those on a range.\n"
+    "\n"
+    "RIGHTS have commas between them. read, write, watch and lock hold on the ranges that the\n"
+    "options name. monitor, join and admin hold on the cluster. The role root has all rights.\n"
+    "\n"
+    "  tierkv role grant app read,write,watch --prefix app/\n"
+    "  tierkv role revoke app --prefix app/\n"
+    "  tierkv role add prometheus monitor\n";
+
+static const char auth_details[] =
+    "The first administrator enables the checks by itself. disable keeps all users and roles.\n";
+
+static const char login_details[] =
+    "The token ends after the servers' login-ttl. Until then commands need no password:\n"
+    "\n"
+    "  export TIERKV_TOKEN=$(tierkv login ann)\n";
+
 #define VERB(verb, usage, least, most, function, ...)                                              \
     {                                                                                              \
         .name = verb, .arguments = usage, .n_least = least, .n_most = most, .run = function,       \
@@ -137,7 +180,8 @@ const struct cli_verb cli_verbs[] = {
          "Run a command while nobody else holds the lock.", .details = lock_details,
          .has_command = true),
     VERB("lease", "ACTION ID|TIME", 2, 2, cli_run_lease,
-         "Make or end a lease, with which keys end.", .details = lease_details),
+         "Make or end a lease, with which keys end.", .details = lease_details,
+         .actions = "grant renew get end"),
     VERB("history", "KEY", 1, 1, cli_run_history, "Print the versions of a key, the newest first."),
     VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Set a key to the value that it had.",
          .details = rollback_details),
@@ -148,12 +192,23 @@ const struct cli_verb cli_verbs[] = {
          "Compare the keys with a file or an earlier revision.", .details = diff_details),
     VERB("status", "", 0, 0, cli_run_status, "Print the state of the first node that answers."),
     VERB("members", "[CHANGE]", 0, 6, cli_run_members,
-         "List the members of the cluster, or change them.", .details = members_details),
+         "List the members of the cluster, or change them.", .details = members_details,
+         .actions = "add remove replace transfer promote demote"),
     VERB("backup", "FILE", 1, 1, cli_run_backup, "Store the whole state of the cluster in a file.",
          .details = backup_details),
     VERB("certificates", "ACTION", 1, INT_MAX, cli_run_certificates,
          "Make an authority, and certificates for TLS.", .details = certificates_details,
-         .is_local = true),
+         .is_local = true, .actions = "init node client"),
+    VERB("user", "ACTION", 1, 3, cli_run_user, "Manage users, their passwords and tokens.",
+         .details = user_details,
+         .actions = "add set list show remove password grant revoke token remove-token"),
+    VERB("role", "ACTION", 1, 3, cli_run_role, "Manage roles and their rights.",
+         .details = role_details, .actions = "add list show remove grant revoke"),
+    VERB("auth", "[enable|disable]", 0, 1, cli_run_auth, "Print or set whether rights are checked.",
+         .details = auth_details, .actions = "enable disable"),
+    VERB("login", "[NAME]", 0, 1, cli_run_login, "Print a short-lived token for a user's password.",
+         .details = login_details, .is_local = true),
+    VERB("whoami", "", 0, 0, cli_run_whoami, "Print who this client is, and its roles."),
     {.name = "complete",
      .n_least = 3,
      .n_most = INT_MAX,

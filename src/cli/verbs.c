@@ -21,6 +21,8 @@ int cli_report(const struct cli *cli, int error)
     /* Such as no_such_lease: not only keys can be absent. */
     if (error == TIERKV_NOT_FOUND && strncmp(code, "no_such_", 8) == 0) {
         snprintf(what, sizeof(what), "no such %s", code + 8);
+    } else if (error == TIERKV_NOT_FOUND && strncmp(code, "no_", 3) == 0) { /* Such as no_user */
+        snprintf(what, sizeof(what), "no such %s", code + 3);
     }
     fprintf(stderr, "tierkv: %s%s%s\n", what, *detail != '\0' ? ": " : "", detail);
     switch (error) {
