@@ -39,6 +39,8 @@
 /* The server may break the connection because of the request itself. After this number of broken
  * connections the client uses HTTP/1.1, see exchange.c. */
 #define BROKEN_MAX 2
+/* The limit for tls_probe(). */
+#define PROBE_MS_MAX 2000
 
 const char *const call_levels[] = {[TIERKV_LEVEL_DEFAULT] = "default",
                                    [TIERKV_LEVEL_CONSISTENT] = "consistent",
@@ -215,7 +217,9 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
                                const char *endpoint, const struct exchange_answer *answer,
                                struct progress *progress)
 {
-    const bool tls_failed = answer->failure == EXCHANGE_TLS || answer->failure == EXCHANGE_NOT_TLS;
+    const bool tls_failed = answer->failure == EXCHANGE_TLS ||
+                            answer->failure == EXCHANGE_NOT_TLS ||
+                            answer->failure == EXCHANGE_ONLY_TLS;
     progress->met = progress->met || (answer->failure != EXCHANGE_UNREACHABLE && !tls_failed);
     if (answer->failure == EXCHANGE_ANSWERED) {
         if (answer->retry_after_ms > progress->retry_after_ms) {
@@ -230,7 +234,7 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
         snprintf(client->error_text, sizeof(client->error_text), "%s: %s", endpoint, answer->cause);
     }
     if (tls_failed) {
-        client->tls_missing = answer->failure == EXCHANGE_NOT_TLS;
+        client->tls_failure = answer->failure;
         return judge_tls(client, progress);
     }
     if (answer->passed_on && answer->failure != EXCHANGE_CANCELLED) {
@@ -285,6 +289,27 @@ static bool pause_between_rounds(const struct tierkv_client *client, struct prog
     return true;
 }
 
+/* A port that requires TLS breaks a plain connection of HTTP/2, and gives its reason only over HTTP/1.1.
+ * Replaces the answer if it does. */
+static void tls_probe(struct tierkv_client *client, const char *endpoint, uint64_t left_ms,
+                      struct exchange_answer *answer)
+{
+    const uint64_t timeout_ms = left_ms < PROBE_MS_MAX ? left_ms : PROBE_MS_MAX;
+    struct exchange_answer probed;
+    exchange_run(client->exchange,
+                 &(struct exchange_request){.method = "GET",
+                                            .endpoint = endpoint,
+                                            .target = "/livez",
+                                            .timeout_ms = timeout_ms,
+                                            .connect_timeout_ms = timeout_ms,
+                                            .cautious = true},
+                 &probed);
+    exchange_answer_free(&probed);
+    if (probed.failure == EXCHANGE_ONLY_TLS) {
+        *answer = probed;
+    }
+}
+
 /* Sends the request once. */
 static void call_attempt(struct tierkv_client *client, const struct call *call,
                          const char *endpoint, uint64_t left_ms, const struct progress *progress,
@@ -319,6 +344,10 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         }
     }
     exchange_run(client->exchange, &request, ret_answer);
+    if (ret_answer->failure == EXCHANGE_BROKEN && !request.cautious && !endpoint_is_tls(endpoint) &&
+        !client->met && !progress->met) {
+        tls_probe(client, endpoint, share_ms, ret_answer);
+    }
 }
 
 /* Prepares the next try. Returns false if the call ends here. */

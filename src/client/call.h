@@ -13,9 +13,9 @@ struct tierkv_client {
     struct credentials credentials;
     /* For nodes of a cluster that moves to TLS: plain endpoints are first asked with TLS. */
     bool prefers_tls;
-    bool tls_missing;                /* The last failure of TLS was a server without it */
-    size_t cursor;                   /* The next one to try */
-    char leader[ENDPOINT_BYTES_MAX]; /* From the last redirect; empty if not known */
+    enum exchange_failure tls_failure; /* The last of that kind */
+    size_t cursor;                     /* The next one to try */
+    char leader[ENDPOINT_BYTES_MAX];   /* From the last redirect; empty if not known */
     bool met; /* A server answered recently. If none does now, it may be starting again */
     uint32_t timeout_ms;
     long status;   /* HTTP status of the last answer */

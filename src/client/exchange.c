@@ -372,6 +372,19 @@ static void handshake_blame(struct exchange *exchange, CURLcode code, struct rec
     }
 }
 
+static void tls_refusal_find(struct reception *reception, struct exchange_answer *answer)
+{
+    if (answer->status == 400 && answer->body != NULL &&
+        strstr(answer->body, "{\"error\":{\"code\":\"tls_required\"") == answer->body) {
+        exchange_answer_free(answer);
+        *answer = (struct exchange_answer){
+            .failure = EXCHANGE_ONLY_TLS,
+            .cause = "this port requires TLS; write https:// before the endpoint, and name the "
+                     "cluster's authority"};
+        reception->sent = reception->sent_on_kept;
+    }
+}
+
 void exchange_run(struct exchange *exchange, const struct exchange_request *request,
                   struct exchange_answer *ret_answer)
 {
@@ -409,6 +422,7 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
         answer.body = reception.body;
         answer.body_len = reception.length;
         reception.body = NULL;
+        tls_refusal_find(&reception, &answer);
     }
 out:
     answer.sent = reception.sent;

@@ -41,6 +41,7 @@ enum exchange_failure {
     EXCHANGE_STOPPED,  /* `sink` ended it */
     EXCHANGE_TLS,      /* A certificate or a file is wrong; nothing was sent */
     EXCHANGE_NOT_TLS,  /* The server speaks only plain HTTP; nothing was sent */
+    EXCHANGE_ONLY_TLS, /* The server takes no plain HTTP; it has not read the request */
 };
 
 struct exchange_answer {

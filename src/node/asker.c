@@ -149,10 +149,15 @@ bool asker_explain(const struct asker *asker, const struct tierkv_client *client
 {
     const long status = tierkv_client_status(client);
     const char *text = tierkv_client_error_text(client);
-    if (error == TIERKV_TLS && client->tls_missing) {
+    if (error == TIERKV_TLS && client->tls_failure == EXCHANGE_NOT_TLS) {
         snprintf(ret_reason, size,
                  "%.*s has no TLS, and this node asks only with TLS: use tls-clients optional, and "
                  "join without https://, until all nodes have certificates",
+                 (int)strcspn(text, " ") - 1, text);
+    } else if (error == TIERKV_TLS && client->tls_failure == EXCHANGE_ONLY_TLS) {
+        snprintf(ret_reason, size,
+                 "%.*s requires TLS: make a certificate with `tierkv certificates node NAME`, and "
+                 "set tls-certificate, tls-key and tls-authority",
                  (int)strcspn(text, " ") - 1, text);
     } else if (error == TIERKV_TLS) {
         snprintf(ret_reason, size, "%s", text);

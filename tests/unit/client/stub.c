@@ -74,6 +74,15 @@ struct stub_handler {
     struct stub *stub;
 };
 
+static void field_copy(const h2o_req_t *req, const char *name, char *ret_value, size_t size)
+{
+    ssize_t i = h2o_find_header_by_str(&req->headers, name, strlen(name), -1);
+    if (i >= 0) {
+        snprintf(ret_value, size, "%.*s", (int)req->headers.entries[i].value.len,
+                 req->headers.entries[i].value.base);
+    }
+}
+
 static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 {
     static h2o_generator_t generator = {NULL, NULL};
@@ -85,11 +94,9 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     snprintf(request.method, sizeof(request.method), "%.*s", (int)req->method.len,
              req->method.base);
     snprintf(request.path, sizeof(request.path), "%.*s", (int)req->path.len, req->path.base);
-    ssize_t i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_TYPE, -1);
-    if (i >= 0) {
-        snprintf(request.content_type, sizeof(request.content_type), "%.*s",
-                 (int)req->headers.entries[i].value.len, req->headers.entries[i].value.base);
-    }
+    field_copy(req, "content-type", request.content_type, sizeof(request.content_type));
+    field_copy(req, "authorization", request.authorization, sizeof(request.authorization));
+    field_copy(req, "tierkv-forward", request.forward, sizeof(request.forward));
     h2o_iovec_t body =
         h2o_strdup(&req->pool, req->entity.base != NULL ? req->entity.base : "", req->entity.len);
     request.body = body.base;
