@@ -122,6 +122,18 @@ static bool stops_in_term(struct fixture *fixture, struct node *node, uint64_t t
     return stopped;
 }
 
+/* Whether the leader knows that every member has its whole log. A new one may not yet. */
+static bool all_have_confirmed(struct fixture *fixture, uint64_t *ret_term)
+{
+    const struct replica_status status = status_of(wait_for_leader(fixture));
+    bool all = status.role == REPLICA_LEADER;
+    for (size_t i = 0; i < status.n_members; i++) {
+        all = all && status.members[i].match_index == status.last_log_index;
+    }
+    *ret_term = status.term;
+    return all;
+}
+
 static void a_member_with_a_restored_backup_stops(void **state)
 {
     struct fixture *fixture = *state;
@@ -145,8 +157,8 @@ static void a_member_with_a_restored_backup_stops(void **state)
     node_start(restored, false);
     put_settled(fixture, "a", "3");
     for (int i = 0; i < 20 && !stopped; i++) {
-        wait_for_agreement(fixture);
-        const uint64_t term = status_of(wait_for_leader(fixture)).term;
+        uint64_t term;
+        WAIT_UNTIL(all_have_confirmed(fixture, &term));
         node_stop(restored);
         temp_folder_remove(restored->directory);
         folder_copy(backup, restored->directory);
