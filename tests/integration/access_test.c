@@ -64,6 +64,11 @@ static void a_role_can_be_sent_back_as_it_came(void **state)
     expect("PUT", "/roles/r", "{\"allow\":[\"read\"]}", 400, "stand in grants");
     expect("PUT", "/roles/r", "{\"grants\":[{\"prefix\":\"a\"}]}", 400, "grants[0].allow");
     expect("PUT", "/roles/r", "{\"grants\":[{\"path\":\"a\"}]}", 400, "known are");
+    expect(
+        "PUT", "/roles/r",
+        "{\"grants\":[{\"key\":\"k\",\"allow\":[\"read\"]},{\"key\":\"k\",\"allow\":[\"lock\"]}]}",
+        200, "");
+    expect("GET", "/roles/r", NULL, 200, "[\"read\",\"lock\"]");
     expect("PUT", "/roles/root", "", 409, "built_in");
     expect("PUT", "/users/u", "{\"roles\":[\"none\"]}", 404, "no_role");
     expect("PUT", "/users/u", "{\"password\":secret}", 400, "invalid token at line 1");

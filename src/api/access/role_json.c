@@ -203,6 +203,19 @@ static bool grant_read(h2o_req_t *req, struct loop *loop, const json_t *object, 
     return true;
 }
 
+/* Of two grants with one range the later one counts. So it gets the rights of the others. */
+static void rights_join(struct grant *grants, size_t last)
+{
+    struct grant *grant = &grants[last];
+    for (const struct grant *other = grants; other < grant; other++) {
+        if (other->space == grant->space &&
+            grants_compare(other->from, other->from_len, grant->from, grant->from_len) == 0 &&
+            grants_compare(other->to, other->to_len, grant->to, grant->to_len) == 0) {
+            grant->rights |= other->rights;
+        }
+    }
+}
+
 bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *change)
 {
     const json_t *body = form_body(req, loop, "allow, grants, name");
@@ -227,6 +240,7 @@ bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *cha
                         &grants[i])) {
             return false;
         }
+        rights_join(grants, i);
     }
     return true;
 }
