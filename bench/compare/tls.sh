@@ -55,6 +55,9 @@ tls_connections() {
         -cert "$work/certificates/node1.pem" -key "$work/certificates/node1.key"
     until_ok s_server 10 "https://$openssl_address/"
     in_turns "$name" 0.7 tls_connect openssl_connect
+    # OpenSSL's configuration on the machine chooses it, and a costly one hides all else.
+    result=$(timeout 30 openssl s_client -connect "$tierkv_leader" </dev/null 2>/dev/null | sed -n 's/^.* Temp Key: //p') || true
+    note "key exchange: ${result:-unknown}"
     stop s_server
 }
 

@@ -66,7 +66,7 @@
     X(METRIC_HANDSHAKES_REFUSED, "tierkv_tls_handshakes_total{result=\"refused\"}",                \
       METRIC_HANDSHAKES_HELP)                                                                      \
     X(METRIC_HANDSHAKES_SLOWED, "tierkv_tls_handshakes_slowed_total",                              \
-      "Handshakes that had to wait because their address began too many")                          \
+      "Handshakes that were delayed or refused because their address began too many")              \
     X(METRIC_DNS_QUERIES_UDP, "tierkv_dns_queries_total{protocol=\"udp\"}",                        \
       "DNS queries received")                                                                      \
     X(METRIC_DNS_QUERIES_TCP, "tierkv_dns_queries_total{protocol=\"tcp\"}", "DNS queries received")

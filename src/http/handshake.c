@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 
 #define HANDSHAKE_MS_MAX 10000
+#define WAIT_MS_MIN      50
 #define WAIT_MS_MAX      2000
 /* Connections that wait for their turn may be this part of connections_max. */
 #define WAITING_SHARE 16
@@ -24,7 +25,9 @@
 struct handshake {
     struct tls_socket *tls; /* NULL until its turn has come */
     uint64_t until_ms;
-    uint64_t turn_ms; /* When its turn comes; 0: it does not wait */
+    uint64_t asked_ms; /* When it first had to wait; or 0 */
+    uint64_t turn_ms;  /* When it asks again; 0: it does not wait */
+    uint64_t work_us;  /* Processor time so far */
 };
 
 int handshakes_open(struct http_server *server)
@@ -49,25 +52,42 @@ void handshakes_close(struct http_server *server)
     }
 }
 
-/* Counts `cost` handshakes for the connection's address, unless they would wait longer than `wait_ms_max`.
- * Returns the time to wait. */
-static uint64_t address_charge(const struct connection *connection, unsigned cost,
-                               uint64_t wait_ms_max)
+/* Counts `cost` handshakes for the connection's address. `may_refuse`: counts none if the address has to wait,
+ * and returns for how long. */
+static uint64_t address_charge(const struct connection *connection, uint64_t cost, bool may_refuse)
 {
     struct http_server *server = connection->loop->server;
     struct throttle *throttle = server->handshakes.throttle;
-    if (throttle == NULL) {
+    if (throttle == NULL || cost == 0) {
         return 0;
     }
     const struct source key = source_network(&connection->source);
     const uint64_t now_us = clock_now_us();
     pthread_mutex_lock(&server->handshakes.mutex);
-    const uint64_t wait_ms = (throttle_wait_us(throttle, &key, sizeof(key), now_us) + 999) / 1000;
-    for (unsigned i = 0; i < cost && wait_ms <= wait_ms_max; i++) {
+    const uint64_t wait_us = may_refuse ? throttle_wait_us(throttle, &key, sizeof(key), now_us) : 0;
+    for (uint64_t i = 0; i < cost && wait_us == 0; i++) {
         throttle_count(throttle, &key, sizeof(key), now_us);
     }
     pthread_mutex_unlock(&server->handshakes.mutex);
-    return wait_ms;
+    return (wait_us + 999) / 1000;
+}
+
+static uint64_t processor_us(void)
+{
+    struct timespec used;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
+}
+
+/* Up to 1,000 handshakes a second, one address gets half of a processor at most. A higher rate allows more. */
+static void work_charge(struct connection *connection, uint64_t work_us)
+{
+    const uint32_t rate = connection->loop->server->options.handshakes_per_second_max;
+    const uint64_t unit_us = rate > 0 && rate < 1000 ? 500000 / rate : 500;
+    struct handshake *handshake = connection->handshake;
+    const uint64_t charged = handshake->work_us / unit_us;
+    handshake->work_us += work_us;
+    address_charge(connection, handshake->work_us / unit_us - charged, false);
 }
 
 /* Logs at most one line in a minute for each `warned_ms`. */
@@ -104,7 +124,7 @@ static void connection_close(struct connection *connection)
 static void handshake_fail(struct connection *connection, enum metrics_counter result)
 {
     metrics_add(result, 1);
-    address_charge(connection, FAILURE_COST, UINT64_MAX);
+    address_charge(connection, FAILURE_COST, false);
     connection_close(connection);
 }
 
@@ -137,7 +157,10 @@ static void on_ready(h2o_socket_t *socket, const char *error)
     (void)error; /* The next step finds it, too */
     struct connection *connection = socket->on_close.data;
     const char *cause;
-    switch (tls_socket_shake(connection->handshake->tls, &cause)) {
+    const uint64_t began_us = processor_us();
+    const enum tls_socket_step step = tls_socket_shake(connection->handshake->tls, &cause);
+    work_charge(connection, processor_us() - began_us);
+    switch (step) {
     case TLS_SOCKET_DONE:
         handshake_finish(connection);
         break;
@@ -161,47 +184,54 @@ static void on_ready(h2o_socket_t *socket, const char *error)
     }
 }
 
-static void on_turn(h2o_socket_t *socket, const char *error)
+static void turn_take(struct connection *connection)
 {
-    struct connection *connection = socket->on_close.data;
     const struct loop *loop = connection->loop;
-    SSL_CTX *context = tls_context(loop->server->options.tls,
-                                   connection->takes_grpc ? TLS_SERVE_GRPC : TLS_SERVE_CLIENTS);
-    connection->handshake->tls = tls_socket_new(loop->handshakes.room, socket, context);
+    const struct http_server_options *options = &loop->server->options;
+    struct handshake *handshake = connection->handshake;
+    SSL_CTX *context =
+        tls_context(options->tls, connection->takes_grpc ? TLS_SERVE_GRPC : TLS_SERVE_CLIENTS);
+    handshake->tls = tls_socket_new(loop->handshakes.room, connection->socket, context);
     SSL_CTX_free(context);
-    if (connection->handshake->tls == NULL) {
+    handshake->until_ms =
+        clock_now_ms() +
+        (options->idle_timeout_ms < HANDSHAKE_MS_MAX ? options->idle_timeout_ms : HANDSHAKE_MS_MAX);
+    if (handshake->tls == NULL) {
         connection_close(connection);
     } else {
-        on_ready(socket, error);
+        on_ready(connection->socket, NULL);
     }
 }
 
+/* A handshake that has waited asks again, because those before it may have cost more than one. */
 static void turn_ask(struct connection *connection)
 {
     struct loop *loop = connection->loop;
     const struct http_server_options *options = &loop->server->options;
-    const bool may_wait =
-        loop->handshakes.n_waiting <= options->connections_max / options->loops / WAITING_SHARE;
-    const uint64_t wait_ms_max = may_wait ? WAIT_MS_MAX : 0;
-    const uint64_t wait_ms = address_charge(connection, 1, wait_ms_max), now_ms = clock_now_ms();
-    connection->handshake->until_ms =
-        now_ms + wait_ms +
-        (options->idle_timeout_ms < HANDSHAKE_MS_MAX ? options->idle_timeout_ms : HANDSHAKE_MS_MAX);
+    struct handshake *handshake = connection->handshake;
+    const uint64_t wait_ms = address_charge(connection, 1, true);
     if (wait_ms == 0) {
-        on_turn(connection->socket, NULL);
+        turn_take(connection);
         return;
     }
     warn(connection, &loop->handshakes.flood_warned_ms,
          "the TLS handshakes of an address are slowed",
-         "it begins more than handshakes_per_second_max allows");
-    if (wait_ms > wait_ms_max) {
+         "they are more, or cost more, than handshakes_per_second_max allows");
+    const uint64_t now_ms = clock_now_ms();
+    if (handshake->asked_ms == 0) {
+        handshake->asked_ms = now_ms;
+        metrics_add(METRIC_HANDSHAKES_SLOWED, 1);
+    }
+    if (now_ms + wait_ms > handshake->asked_ms + WAIT_MS_MAX || connection->cut ||
+        atomic_load(&loop->stopping) ||
+        loop->handshakes.n_waiting > options->connections_max / options->loops / WAITING_SHARE) {
         metrics_add(METRIC_HANDSHAKES_REFUSED, 1);
         connection_close(connection);
         return;
     }
-    metrics_add(METRIC_HANDSHAKES_SLOWED, 1);
     loop->handshakes.n_waiting++;
-    connection->handshake->turn_ms = now_ms + wait_ms;
+    handshake->turn_ms = now_ms + (wait_ms > WAIT_MS_MIN ? wait_ms : WAIT_MS_MIN);
+    handshake->until_ms = UINT64_MAX;
     h2o_socket_read_stop(connection->socket);
 }
 
@@ -261,7 +291,7 @@ void handshake_look(struct connection *connection, uint64_t now_ms)
         (now_ms >= handshake->turn_ms || connection->cut || atomic_load(&loop->stopping))) {
         handshake->turn_ms = 0;
         loop->handshakes.n_waiting--;
-        h2o_socket_read_start(connection->socket, on_turn);
+        h2o_socket_read_start(connection->socket, on_first_byte);
     }
     if (now_ms >= handshake->until_ms && !connection->cut) {
         connection->cut = true;

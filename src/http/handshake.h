@@ -2,7 +2,8 @@
  *
  * The first byte tells TLS from plain HTTP. Each address may begin handshakes_per_second_max handshakes in a
  * second. Further ones wait for their turn, and are refused if that is far off. A handshake that fails or is
- * abandoned counts several times. Runs on the loop's thread. */
+ * abandoned counts several times. So does one that takes much processor time, since the client chooses the
+ * algorithms. Runs on the loop's thread. */
 #ifndef TIERKV_HTTP_HANDSHAKE_H
 #define TIERKV_HTTP_HANDSHAKE_H
 

@@ -1,6 +1,8 @@
 /* How connections begin on a port with TLS. */
 #include "tls_fixture.h"
 
+#include <sys/syscall.h>
+
 #define HANDSHAKES(result) counted("tierkv_tls_handshakes_total{result=\"" result "\"}")
 #define SLOWED             counted("tierkv_tls_handshakes_slowed_total")
 
@@ -202,6 +204,32 @@ static void failures_cost_more_and_lead_to_refusal(void **state)
     assert_true(is_let_in(f, "127.0.0.20"));
 }
 
+/* While this is set, a minute of processor time passes between two looks at a thread's clock. */
+static _Atomic bool work_is_costly;
+
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the system's own are reserved */
+int clock_gettime(clockid_t clock, struct timespec *ret_now)
+{
+    static _Thread_local time_t added_s;
+    const int result = (int)syscall(SYS_clock_gettime, clock, ret_now);
+    if (clock == CLOCK_THREAD_CPUTIME_ID) {
+        added_s += work_is_costly ? 60 : 0;
+        ret_now->tv_sec += added_s;
+    }
+    return result;
+}
+
+static void a_costly_handshake_counts_many_times(void **state)
+{
+    ((struct fixture *)*state)->options.handshakes_per_second_max = 1000;
+    struct fixture *f = tls_start(state, TLS_REQUIRED);
+    work_is_costly = true;
+    assert_true(is_let_in(f, "127.0.0.2"));
+    work_is_costly = false;
+    assert_false(is_let_in(f, "127.0.0.2"));
+    assert_true(is_let_in(f, "127.0.0.3"));
+}
+
 static void few_connections_wait_and_none_holds_up_a_stop(void **state)
 {
     ((struct fixture *)*state)->options.handshakes_per_second_max = 20;
@@ -236,6 +264,7 @@ int main(void)
         TLS_TEST(a_handshake_has_a_bounded_size),
         TLS_TEST(an_address_beyond_its_rate_waits_and_others_do_not),
         TLS_TEST(failures_cost_more_and_lead_to_refusal),
+        TLS_TEST(a_costly_handshake_counts_many_times),
         TLS_TEST(few_connections_wait_and_none_holds_up_a_stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
