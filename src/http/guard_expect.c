@@ -1,9 +1,12 @@
 /* See guard_expect.h. The library calls h2o_hpack_parse_headers() for the fields of each request.
  * If the client asks, this file writes the 100 at once. That is safe: the body is still to come, so
- * that no part of the final answer has been written. Runs on the connection's loop. */
+ * that no part of the final answer has been written. Runs on the connection's loop.
+ *
+ * repeated_field.h uses the same call. */
 #include "http/guard_expect.h"
 
 #include "http/loop.h"
+#include "http/repeated_field.h"
 
 #include <dlfcn.h>
 #include <h2o/http2_internal.h>
@@ -51,10 +54,15 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
                             size_t *content_length, h2o_cache_digests_t **digests,
                             const char **err_desc)
 {
-    int error = library_parse(req, header_table, src, len, pseudo_header_exists_map, content_length,
-                              digests, err_desc);
+    struct connection *connection = ((h2o_http2_conn_t *)req->conn)->sock->on_close.data;
+    const size_t parsed = repeated_field_find(connection, src, len);
+    int error = library_parse(req, header_table, src, parsed, pseudo_header_exists_map,
+                              content_length, digests, err_desc);
     bool is_trailer = pseudo_header_exists_map == NULL;
 
+    if (error == 0) {
+        repeated_field_settle(connection, req, src, len, parsed);
+    }
     if (error == 0 && !is_trailer && is_asking(req)) {
         const h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
         if (stream->_req_body != NULL) { /* The body is still to come */

@@ -116,27 +116,44 @@ static const uint8_t *text_skip(const uint8_t *at, const uint8_t *end)
     return at == NULL || length > (size_t)(end - at) ? NULL : at + length;
 }
 
+static bool resizes_table(const uint8_t *at)
+{
+    return (*at & 224) == 32;
+}
+
+/* Skips a field, or a new size of the table. NULL: it is malformed. */
+static const uint8_t *field_skip(const uint8_t *at, const uint8_t *end)
+{
+    const bool indexed = (*at & 128) != 0, resizes = resizes_table(at);
+    size_t name;
+
+    at = integer_skip(at, end, indexed ? 7 : (*at & 64) != 0 ? 6 : resizes ? 5 : 4, &name);
+    if (indexed || resizes || at == NULL) {
+        return at;
+    }
+    at = name == 0 ? text_skip(at, end) : at;
+    return at == NULL ? NULL : text_skip(at, end);
+}
+
 /* Counts fields up to the first malformed one. libh2o stops there, too. */
 static size_t fields_count(const uint8_t *at, size_t n)
 {
-    const uint8_t *end = at + n;
     size_t fields = 0;
 
-    while (at != NULL && at < end) {
-        bool indexed = (*at & 128) != 0, resizes = (*at & 224) == 32;
-        size_t name;
-
-        at = integer_skip(at, end, indexed ? 7 : (*at & 64) != 0 ? 6 : resizes ? 5 : 4, &name);
-        if (resizes) {
-            continue;
-        }
-        fields++;
-        if (!indexed && at != NULL) {
-            at = name == 0 ? text_skip(at, end) : at;
-            at = at == NULL ? NULL : text_skip(at, end);
-        }
+    for (const uint8_t *end = at + n; at != NULL && at < end; at = field_skip(at, end)) {
+        fields += !resizes_table(at);
     }
     return fields;
+}
+
+size_t guard_last_field(const uint8_t *block, size_t n)
+{
+    const uint8_t *at = block, *last = block;
+
+    for (; at != NULL && at < block + n; at = field_skip(at, block + n)) {
+        last = at;
+    }
+    return at == NULL ? n : (size_t)(last - block);
 }
 
 static struct guard_unit look_whole_block(uint8_t *frame)

@@ -42,6 +42,9 @@ bool guard_begins_after(const uint8_t *frame, uint32_t last);
 /* Examines the next unit; `n` is at least 1. Replaces priorities in place by the default ones. */
 struct guard_unit guard_look(uint8_t *bytes, size_t n);
 
+/* Where the last field of a header block begins. Returns `n` if the block is malformed. */
+size_t guard_last_field(const uint8_t *block, size_t n);
+
 /* Rewrites a header block of `n` bytes as one HEADERS frame, which ends where the block ended.
  * Returns the beginning of that frame. */
 size_t guard_join(uint8_t *block, size_t n);

@@ -11,6 +11,7 @@
 #include "http/handshake.h"
 #include "http/linger.h"
 #include "http/passwords.h"
+#include "http/repeated_field.h"
 #include "http/request.h"
 #include "http/tls_socket.h"
 #include "http/watching.h"
@@ -96,6 +97,7 @@ static void connection_closed(void *pointer)
     linger_begin(connection);
     atomic_fetch_sub_explicit(&connection->loop->server->connections, 1, memory_order_relaxed);
     caller_forget(connection);
+    repeated_field_forget(connection);
     free(connection->certificate);
     free(connection);
 }

@@ -55,6 +55,7 @@ struct connection {
     bool is_local;                 /* The client is on this machine */
     struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
     struct remembered_caller *remembered; /* For caller.c */
+    struct repeated_field *repeated_field;
     struct guard guard;
     struct answer_fields answer_fields;
     bool unknown;                /* Its first bytes have yet to say whether it is gRPC's */

@@ -13,6 +13,7 @@
 #include "http/framing.h"
 #include "http/guard.h"
 #include "http/loop.h"
+#include "http/repeated_field.h"
 
 #include "base/log.h"
 
@@ -173,6 +174,7 @@ static void connection_closed(void *pointer)
     struct connection *connection = pointer;
 
     *connection->link = connection->next;
+    repeated_field_forget(connection);
     free(connection);
 }
 

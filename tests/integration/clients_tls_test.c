@@ -6,9 +6,12 @@
 #include "lib/tls_client.h"
 #include "lib/wait.h"
 #include "lib/websocket.h"
+#include "lib/wire.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+#define SECRET "0123456789abcdefghijklmnopqrstuvwxyz"
 
 static struct cluster *cluster;
 static char consul[32], etcd[32];
@@ -86,6 +89,39 @@ static void a_certificate_is_an_identity(void **state)
     ANSWERS(200, "\"by\":\"node\"", .address = address, .path = "/whoami", .as = "n1");
 }
 
+static void tokens_take_turns_on_one_connection(void **state)
+{
+    static const char *const users[] = {"ann", "ann", "bob", "bob", "ann"};
+    const char *address = cluster_address(cluster, 0);
+    for (size_t i = 1; i < 3; i++) {
+        char path[64], body[128];
+        snprintf(path, sizeof(path), "/users/%s", users[i]);
+        ANSWERS(200, "", .method = "PUT", .address = address, .path = path, .body = "{}",
+                .as = "root");
+        snprintf(path, sizeof(path), "/users/%s/tokens", users[i]);
+        snprintf(body, sizeof(body), "{\"secret\":\"%s" SECRET "\"}", users[i]);
+        ANSWERS(200, "", .address = address, .path = path, .body = body, .as = "root");
+    }
+    SSL *client =
+        tls_client_open((struct tls_client_options){.address = address, .protocols = "\2h2"});
+    static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";
+    SSL_write(client, preface, sizeof(preface) - 1);
+    for (uint32_t i = 0; i < 5; i++) {
+        char block[128], user[32];
+        unsigned char frame[256];
+        const int n =
+            snprintf(block, sizeof(block), "\x82\x87\4\7/whoami\1\1a\x1f\x08%cBearer %s" SECRET,
+                     (int)sizeof("Bearer ann" SECRET) - 1, users[i]);
+        SSL_write(client, frame,
+                  (int)wire_frame(frame, WIRE_HEADERS, WIRE_END_STREAM | WIRE_END_HEADERS,
+                                  2 * i + 1, block, (size_t)n));
+        assert_true(tls_client_hears(client, "\"user\":\""));
+        assert_int_equal(SSL_read(client, user, 3), 3);
+        assert_memory_equal(user, users[i], 3);
+    }
+    tls_client_close(client);
+}
+
 static void a_renewal_shows_in_log_and_metrics_and_drops_no_connection(void **state)
 {
     const char *address = cluster_address(cluster, 0);
@@ -118,6 +154,7 @@ int main(void)
         cmocka_unit_test(all_ports_serve_and_a_follower_redirects),
         cmocka_unit_test(a_websocket_carries_events),
         cmocka_unit_test(a_certificate_is_an_identity),
+        cmocka_unit_test(tokens_take_turns_on_one_connection),
         cmocka_unit_test(a_renewal_shows_in_log_and_metrics_and_drops_no_connection),
     };
     return cmocka_run_group_tests(tests, set_up, cluster_teardown);
