@@ -113,7 +113,7 @@ same get app/1
 same --user=root:first auth disable
 same get app/1
 
-# TLS, on a node of its own. From another machine only the certificate of root could add the first user.
+# TLS, on a node of its own.
 IFS=, read -r http raft secure <<<"$STORY_SPARE"
 for wish in init "node secure 127.0.0.1" "client root" "client web"; do
     # shellcheck disable=SC2086
