@@ -90,7 +90,7 @@ static enum step user_tell(struct call *call, const struct grants_user *user)
 /* etcd has fewer rights. The permission names more than the grant allows, never less. */
 static bool permission_add(struct call *call, const struct grant *grant)
 {
-    static const struct etcd_bytes zero = {"", 1};
+    static const struct etcd_bytes zero = {"", 1}, none = {0};
     struct etcd_permission *permission = &call->auth->permissions[call->auth->n_permissions++];
     const bool reads = (grant->rights & (RIGHT_READ | RIGHT_WATCH)) != 0;
     const bool writes = (grant->rights & (RIGHT_WRITE | RIGHT_LOCK)) != 0;
@@ -100,7 +100,7 @@ static bool permission_add(struct call *call, const struct grant *grant)
 
     permission->type = !writes ? ETCD_READ : reads ? ETCD_READ_WRITE : ETCD_WRITE;
     permission->key = zero;
-    permission->range_end = is_one ? (struct etcd_bytes){0} : zero;
+    permission->range_end = is_one ? none : zero;
     return (grant->from_len == 0 ||
             bytes_keep(call, grant->from, grant->from_len, &permission->key)) &&
            (grant->to_len == 0 || is_one ||
