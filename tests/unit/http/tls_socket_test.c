@@ -1,6 +1,8 @@
 /* Requests and answers over TLS. */
 #include "tls_fixture.h"
 
+#include "lib/wire.h"
+
 #define LARGE_BYTES (6u << 20)
 
 static char *large_put(struct fixture *f, enum http_version version)
@@ -184,23 +186,63 @@ static void grpc_works_with_and_without_alpn(void **state)
     tls_start(state, TLS_REQUIRED);
     for (int i = 0; i < 2; i++) {
         struct tls_tunnel *tunnel = tls_tunnel_open((struct tls_client_options){
-            .address = grpc_address, .protocols = i == 0 ? "\2h2" : NULL, .receive_bytes = 32768});
+            .address = grpc_address, .protocols = i == 0 ? "\2h2" : NULL});
         struct grpc_client *client = grpc_client_open(tls_tunnel_address(tunnel));
         struct grpc_result result = grpc_client_unary(client, "/test.Test/Echo", "hello", 5);
         assert_string_equal(result.bytes, "hello");
         free(result.bytes);
-
-        struct grpc_client_call *call = grpc_client_begin(client, "/test.Test/Fill", NULL);
-        grpc_client_send(call, "12000000", 8, true);
-        size_t total = 0, n;
-        for (const char *bytes; grpc_client_next(call, &bytes, &n);) {
-            total += n;
-        }
-        assert_int_equal(total, 12000000);
-        assert_int_equal(grpc_client_wait(call).code, 0);
         grpc_client_close(client);
         tls_tunnel_close(tunnel);
     }
+}
+
+static void frame_send(SSL *client, unsigned type, unsigned flags, uint32_t stream,
+                       const char *payload, size_t n)
+{
+    unsigned char frame[256];
+    assert_true(SSL_write(client, frame, (int)wire_frame(frame, type, flags, stream, payload, n)) >
+                0);
+}
+
+static void whole_read(SSL *client, unsigned char *to, size_t n)
+{
+    for (size_t at = 0, got; at < n; at += got) {
+        assert_true(SSL_read_ex(client, to + at, n - at, &got));
+    }
+}
+
+static void grpc_waits_for_a_slow_reader_and_loses_no_byte(void **state)
+{
+    enum { WINDOW_UPDATE = 8, MESSAGES = 1200, MESSAGE_BYTES = 5 + 10000 };
+    static const char head[] = "\x83\x87\4\x0f/test.Test/Fill\x0f\x10\x10"
+                               "application/grpc";
+    tls_start(state, TLS_REQUIRED);
+    SSL *client = CLIENT_OPEN(.address = grpc_address, .receive_bytes = 32768);
+    tls_client_send(client, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+    frame_send(client, WIRE_SETTINGS, 0, 0, "\0\4\x40\0\0\0", 6); /* Windows of 1 GiB */
+    frame_send(client, WINDOW_UPDATE, 0, 0, "\x40\0\0\0", 4);
+    frame_send(client, WIRE_HEADERS, WIRE_END_HEADERS, 1, head, sizeof(head) - 1);
+    frame_send(client, WIRE_DATA, WIRE_END_STREAM, 1,
+               "\0\0\0\0\10"
+               "12000000",
+               13);
+    for (size_t before = 0; before == 0 || bytes_made != before; usleep(100000)) {
+        assert_true(before < 12000000);
+        WAIT_UNTIL(bytes_made > 0);
+        before = bytes_made;
+    }
+    size_t total = 0;
+    for (bool ended = false; !ended;) {
+        unsigned char frame[WIRE_FRAME_HEAD_BYTES], payload[16384];
+        whole_read(client, frame, sizeof(frame));
+        const size_t n = (size_t)frame[0] << 16 | (size_t)frame[1] << 8 | frame[2];
+        assert_true(n <= sizeof(payload));
+        whole_read(client, payload, n);
+        total += frame[3] == WIRE_DATA ? n : 0;
+        ended = frame[3] == WIRE_HEADERS && (frame[4] & WIRE_END_STREAM) != 0;
+    }
+    assert_int_equal(total, MESSAGES * MESSAGE_BYTES);
+    tls_client_close(client);
 }
 
 int main(void)
@@ -214,6 +256,7 @@ int main(void)
         TLS_TEST(the_librarys_own_answers_are_encrypted_too),
         TLS_TEST(the_guard_sees_http2),
         TLS_TEST(grpc_works_with_and_without_alpn),
+        TLS_TEST(grpc_waits_for_a_slow_reader_and_loses_no_byte),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -125,7 +125,8 @@ static bool pair_shake(SSL *client, SSL *server)
     SSL_set_bio(server, far, far);
     bool done = false;
     for (int i = 0; i < 4; i++) {
-        done = (SSL_connect(client) == 1) & (SSL_accept(server) == 1);
+        const bool connected = SSL_connect(client) == 1;
+        done = SSL_accept(server) == 1 && connected;
     }
     char byte;
     done = done && SSL_write(server, "x", 1) == 1 && SSL_read(client, &byte, 1) == 1;
@@ -355,8 +356,8 @@ static void each_mistake_is_named_with_its_file(void **state)
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
     BIO *encrypted = BIO_new_file(path_of("x.key"), "w"),
         *der = BIO_new_file(path_of("x.der"), "w");
-    PEM_write_bio_PrivateKey(encrypted, key, EVP_aes_128_cbc(), (const unsigned char *)"word", 4, NULL,
-                             NULL);
+    PEM_write_bio_PrivateKey(encrypted, key, EVP_aes_128_cbc(), (const unsigned char *)"word", 4,
+                             NULL, NULL);
     i2d_PrivateKey_bio(der, key);
     BIO_free(encrypted), BIO_free(der), EVP_PKEY_free(key);
     assert_refused("n1.pem", "x.key", "x.key: the key is encrypted");
