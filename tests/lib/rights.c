@@ -87,9 +87,6 @@ static const char *user_add(struct rights *rights, const char *name)
 void rights_open(struct rights *rights, const char *address)
 {
     *rights = (struct rights){.address = address};
-    /* A new cluster answers 501 until its leader has noted that all members know users. */
-    WAIT_UNTIL(http_status((struct http_request){
-                   .address = address, .method = "DELETE", .path = "/users/nobody"}) != 501);
     rights->root = user_add(rights, GRANTS_ROOT);
     rights_do(rights, "PUT", "/users/root/roles/root", NULL);
     rights_do(rights, "PUT", "/auth", "{'enabled':true}");

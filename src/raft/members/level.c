@@ -52,16 +52,22 @@ void level_turn(struct replica *replica)
     propose_internal(replica, command, bytes);
 }
 
+/* What the leader proposes from now on follows the command that raises the level. */
+static unsigned level_ahead(const struct replica *replica)
+{
+    const bool raised = replica->level.proposed_term != 0 &&
+                        replica->level.proposed_term == replica->driver.raft.current_term;
+    return raised ? COMMAND_LEVEL_NOW : state_level(replica->state);
+}
+
 bool level_refuses(const struct replica *replica, const char *version)
 {
-    bool raised = replica->level.proposed_term == replica->driver.raft.current_term;
-    unsigned level = raised ? COMMAND_LEVEL_NOW : state_level(replica->state);
-    return version[0] != '\0' && level_of_version(version) < level;
+    return version[0] != '\0' && level_of_version(version) < level_ahead(replica);
 }
 
 void level_lower(struct replica *replica, struct replica_operation *write)
 {
-    if (state_level(replica->state) == 0) {
+    if (level_ahead(replica) == 0) {
         const size_t bytes = command_unsign(write->command, write->command_bytes);
         atomic_fetch_sub(&replica->queue.waiting_bytes, write->command_bytes - bytes);
         write->command_bytes = bytes;
@@ -71,8 +77,7 @@ void level_lower(struct replica *replica, struct replica_operation *write)
 int level_check(const struct replica *replica, const struct replica_operation *write)
 {
     unsigned type = *(const unsigned char *)write->command;
-    if (type <= COMMAND_LEVEL || state_level(replica->state) > 0 ||
-        !driver_is_leader(&replica->driver)) {
+    if (type <= COMMAND_LEVEL || level_ahead(replica) > 0 || !driver_is_leader(&replica->driver)) {
         return 0;
     }
     /* The level may stand in an entry of an earlier leader, which is not yet applied. */
