@@ -223,33 +223,31 @@ void websocket_look(struct connection *connection, uint64_t now_ms)
 
 /* ---- The handshake ---- */
 
-static void on_upgraded(void *type_pointer, h2o_socket_t *tcp, size_t request_bytes)
+static void on_upgraded(void *pointer, h2o_socket_t *tcp, size_t request_bytes)
 {
     static const struct wslay_event_callbacks callbacks = {.recv_callback = on_input,
                                                            .send_callback = on_output,
                                                            .on_frame_recv_start_callback = on_frame,
                                                            .on_msg_recv_callback = on_message};
-    const struct websocket_type *type = type_pointer;
+    struct websocket *socket = pointer;
 
     if (tcp == NULL) {
+        free(socket);
         return;
     }
     struct connection *connection = tcp->on_close.data;
-    struct websocket *socket = calloc(1, sizeof(*socket) + type->own_bytes);
-    if (socket == NULL ||
-        wslay_event_context_server_init(&socket->wslay, &callbacks, socket) != 0) {
+    if (wslay_event_context_server_init(&socket->wslay, &callbacks, socket) != 0) {
         free(socket);
         h2o_socket_close(tcp);
         return;
     }
     wslay_event_config_set_max_recv_msg_length(socket->wslay, WEBSOCKET_MESSAGE_BYTES_MAX);
-    socket->type = type;
     socket->loop = connection->loop;
     socket->socket = tcp;
     socket->turn.cb = on_turn;
     tcp->data = connection->websocket = socket;
     h2o_buffer_consume(&tcp->input, request_bytes);
-    type->opened(socket->own, socket, socket->loop);
+    socket->type->opened(socket->own, socket, socket->loop);
     h2o_socket_read_start(tcp, on_read);
     on_read(tcp, NULL);
 }
@@ -287,7 +285,7 @@ static void subprotocol_choose(h2o_req_t *req)
     }
 }
 
-void websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_type *type)
+void *websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_type *type)
 {
     static const char suffix[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"; /* RFC 6455 */
     const h2o_iovec_t key = field_of(req, "sec-websocket-key");
@@ -300,8 +298,14 @@ void websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_
             req, loop, 400, "bad_request",
             "a WebSocket needs Sec-WebSocket-Version 13 and a Sec-WebSocket-Key of 16 bytes",
             OUTCOME_NOT_APPLIED);
-        return;
+        return NULL;
     }
+    struct websocket *socket = calloc(1, sizeof(*socket) + type->own_bytes);
+    if (socket == NULL) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+        return NULL;
+    }
+    socket->type = type;
     memcpy(both, key.base, KEY_BYTES);
     memcpy(both + KEY_BYTES, suffix, sizeof(suffix));
     char *accept = h2o_mem_alloc_pool(&req->pool, 2 * sizeof(digest));
@@ -311,5 +315,6 @@ void websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_
     field_add(req, "upgrade", "websocket");
     field_add(req, "sec-websocket-accept", accept);
     subprotocol_choose(req);
-    h2o_http1_upgrade(req, NULL, 0, on_upgraded, (void *)(uintptr_t)type);
+    h2o_http1_upgrade(req, NULL, 0, on_upgraded, socket);
+    return socket->own;
 }

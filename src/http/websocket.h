@@ -23,8 +23,10 @@ struct websocket_type {
 };
 
 bool websocket_is_wanted(const h2o_req_t *req);
-/* Answers such a request. `opened` comes later, unless the handshake is wrong or the client is gone. */
-void websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_type *type);
+/* Answers such a request. Returns the endpoint's struct, for what it wants to keep of the request. `opened`
+ * comes later, unless the client is gone: then the struct is freed without `closed`. NULL: the request was
+ * refused. */
+void *websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_type *type);
 
 /* Whether the client has taken enough of what was sent before. */
 bool websocket_has_room(struct websocket *socket);

@@ -151,25 +151,14 @@ static bool client_end(struct waiting_client *client, enum waiter_end end)
     return true;
 }
 
-/* The request of the handshake is gone when its WebSocket opens. libh2o frees it just before, in the same
- * call. So the request leaves its opener here. */
-static _Thread_local struct opener left_opener;
-
-static void opener_leave(void *opener)
+static struct opener opener_of(h2o_req_t *req, struct loop *loop)
 {
-    left_opener = *(const struct opener *)opener;
-}
-
-static void opener_keep(h2o_req_t *req, struct loop *loop)
-{
-    struct opener *opener = h2o_mem_alloc_shared(&req->pool, sizeof(*opener), opener_leave);
     const h2o_iovec_t token = etcd_token_of(req);
 
-    opener->caller = *caller_of(req);
-    opener->login_until_ms = token.len > 0
-                                 ? token_identify(loop_grants(loop), token.base, token.len, 0,
-                                                  &(struct client_identity){0})
-                                 : UINT64_MAX;
+    return (struct opener){*caller_of(req),
+                           token.len > 0 ? token_identify(loop_grants(loop), token.base, token.len,
+                                                          0, &(struct client_identity){0})
+                                         : UINT64_MAX};
 }
 
 static void stream_opened(void *own, struct websocket *socket, struct loop *loop)
@@ -181,8 +170,6 @@ static void stream_opened(void *own, struct websocket *socket, struct loop *loop
     struct stream *stream = own;
 
     stream->socket = socket;
-    stream->opener = left_opener;
-    left_opener = (struct opener){0};
     watches_open(&stream->watches, loop, &stream->opener.caller, &watches);
     stream->watches.login_until_ms = stream->opener.login_until_ms;
     renewals_open(&stream->renewals, loop, &stream->opener.caller, &renewals);
@@ -218,7 +205,10 @@ bool etcd_socket_accept(h2o_req_t *req, struct loop *loop, const char *path, siz
         (!watches && !h2o_memis(path, length, H2O_STRLIT("lease/keepalive")))) {
         return false;
     }
-    opener_keep(req, loop);
-    websocket_accept(req, loop, watches ? &watch : &renewal);
+    const struct opener opener = opener_of(req, loop);
+    struct stream *stream = websocket_accept(req, loop, watches ? &watch : &renewal);
+    if (stream != NULL) {
+        stream->opener = opener;
+    }
     return true;
 }
