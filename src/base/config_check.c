@@ -104,6 +104,7 @@ static int join_check(struct config_objection *objection, const struct config *c
     while (*config->join != '\0') {
         char one[sizeof(((struct address *)NULL)->host)];
         struct address address;
+        at += strncmp(at, "https://", strlen("https://")) == 0 ? strlen("https://") : 0;
         const size_t length = strcspn(at, ",");
         snprintf(one, sizeof(one), "%.*s", (int)(length < sizeof(one) ? length : sizeof(one)), at);
         if (length >= sizeof(one) || !address_parse(one, &address) || address.port == 0) {

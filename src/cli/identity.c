@@ -26,11 +26,6 @@ static void files_complete(struct tierkv_security *security)
     if (security->key == NULL && security->certificate != NULL) {
         security->key = variable("TIERKV_KEY_FILE");
     }
-    /* For a command of watch --exec, TIERKV_KEY is the key that has changed. */
-    if (security->key == NULL && security->certificate != NULL &&
-        variable("TIERKV_EVENT") == NULL) {
-        security->key = variable("TIERKV_KEY");
-    }
 }
 
 static void names_complete(struct cli *cli)

@@ -157,11 +157,6 @@ int cli_run_watch(struct cli *cli, char **arguments, int n)
         return cli_usage_error("watch needs a key, or --prefix", "");
     }
     signal(SIGPIPE, SIG_IGN);
-    /* The command may be tierkv, and TIERKV_KEY gets another meaning for it. */
-    const char *key_file = getenv("TIERKV_KEY");
-    if (key_file != NULL && getenv("TIERKV_EVENT") == NULL) {
-        setenv("TIERKV_KEY_FILE", key_file, 0);
-    }
     if (cli->initial) {
         int code = initial_tell(cli, options.key, &options.after);
         if (code != CLI_OK) {

@@ -329,7 +329,8 @@ enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_c
             input_take(tls);
         } else if (SSL_get_error(tls->ssl, result) != SSL_ERROR_WANT_READ ||
                    tls->handshake_bytes == HANDSHAKE_BYTES_MAX) {
-            *ret_cause = SSL_want_read(tls->ssl) ? "it is too large" : failure_cause(tls->ssl);
+            *ret_cause = tls->handshake_bytes == HANDSHAKE_BYTES_MAX ? "it is too large"
+                                                                     : failure_cause(tls->ssl);
             room->input_at = room->input_n = 0;
             output_flush(tls); /* The alert */
             return TLS_SOCKET_FAILED;

@@ -197,9 +197,8 @@ static int start(void **state)
 {
     /* A server is not upset by the variables of the command line. */
     static const char *const names[] = {
-        "TIERKV_AUTHORITY", "TIERKV_CERTIFICATE", "TIERKV_KEY",
-        "TIERKV_KEY_FILE",  "TIERKV_TOKEN",       "TIERKV_TOKEN_FILE",
-        "TIERKV_USER",      "TIERKV_PASSWORD",    "TIERKV_PASSWORD_FILE"};
+        "TIERKV_AUTHORITY",  "TIERKV_CERTIFICATE", "TIERKV_KEY_FILE", "TIERKV_TOKEN",
+        "TIERKV_TOKEN_FILE", "TIERKV_USER",        "TIERKV_PASSWORD", "TIERKV_PASSWORD_FILE"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         setenv(names[i], "set", 1);
     }

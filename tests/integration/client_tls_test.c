@@ -179,7 +179,7 @@ static int start(void **state)
     setenv("TIERKV_ENDPOINTS", cluster_endpoints(cluster), 1);
     setenv("TIERKV_AUTHORITY", ca.certificate, 1);
     setenv("TIERKV_CERTIFICATE", root.certificate, 1);
-    setenv("TIERKV_KEY", root.key, 1);
+    setenv("TIERKV_KEY_FILE", root.key, 1);
     RUN(0, "checked from now on", "role", "add", "app", "read,write,watch,lock", "--prefix",
         "app/");
     RUN(0, "", "user", "add", "web", "--role", "app", "--no-password");

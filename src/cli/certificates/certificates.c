@@ -217,7 +217,7 @@ static int result_print(const struct job *job)
         node_advice_print(job);
     } else {
         printf("Whoever has both files is the user %s. To use them:\n"
-               "  export TIERKV_AUTHORITY=%s TIERKV_CERTIFICATE=%s TIERKV_KEY=%s\n",
+               "  export TIERKV_AUTHORITY=%s TIERKV_CERTIFICATE=%s TIERKV_KEY_FILE=%s\n",
                job->order.name, job->authority_paths.certificate, job->paths.certificate,
                job->paths.key);
         if (strcmp(job->order.name, "root") != 0 && job->former.certificate == NULL) {

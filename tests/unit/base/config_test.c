@@ -158,7 +158,7 @@ static void addresses_are_checked_before_anything_starts(void **unused)
     REFUSED(LOAD("--join", "a:1,,b:2"), "join", "commas");
     REFUSED(LOAD("--join", "a:1,"), "join", "commas");
     struct loaded loaded = LOAD("--http-listen=[::1]:0", "--raft-listen=node-1.example:1",
-                                "--join=a:1,[::1]:2,1.2.3.4:3");
+                                "--join=a:1,[::1]:2,https://1.2.3.4:3");
     assert_loads(&loaded);
     config_close(&loaded.config);
 }
