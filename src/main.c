@@ -11,7 +11,6 @@
 #include "api/etcd/call.h"
 #include "api/etcd/rpc.h"
 #include "api/routes.h"
-#include "base/address.h"
 #include "base/config.h"
 #include "base/listeners.h"
 #include "base/log.h"
@@ -19,6 +18,7 @@
 #include "base/service.h"
 #include "base/signals.h"
 #include "http/server.h"
+#include "node/addresses.h"
 #include "node/datadir.h"
 #include "node/dns_service.h"
 #include "node/joining.h"
@@ -72,10 +72,7 @@ struct node {
     struct feed *feed; /* From the replica to the server */
     struct dns_service dns;
     struct joining joining;
-    char consul_listen[300];
-    char http_listen[300], raft_listen[300];  /* With the port that was chosen if it was 0 */
-    char etcd_listen[300], etcd_address[256]; /* Empty: there is no gRPC */
-    struct listeners http_reserved, raft_reserved, etcd_reserved, consul_reserved;
+    struct addresses addresses;
     uint32_t connections_max;
     struct tiers_cost_tiers tier_prices, tier_latencies;
     struct memory_budget memory;
@@ -233,62 +230,12 @@ static int tiers_open_by_settings(struct node *node)
     return 0;
 }
 
-static const char *http_address(const struct node *node)
+static int ports_open(struct node *node)
 {
-    return *node->config.http_address != '\0' ? node->config.http_address : node->http_listen;
-}
-
-static const char *raft_address(const struct node *node)
-{
-    return *node->config.raft_address != '\0' ? node->config.raft_address : node->raft_listen;
-}
-
-/* A port that was chosen once is kept when the node starts again. */
-static int address_open(const char *wanted, char *chosen, size_t size,
-                        struct listeners *ret_reserved, char *error_text)
-{
-    char listen[300];
-    snprintf(listen, sizeof(listen), "%s", *chosen != '\0' ? chosen : wanted);
-    return listen_reserve(listen, chosen, size, ret_reserved, error_text, ERROR_TEXT_BYTES);
-}
-
-/* A listener on every address is reached at the host that other clients are told. */
-static void etcd_address_choose(struct node *node)
-{
-    const char *told =
-        *node->config.etcd_address != '\0' ? node->config.etcd_address : node->etcd_listen;
-    struct address address;
-    if (address_parse(told, &address)) {
-        const char *host = address_is_wildcard(&address) ? http_address(node) : told;
-        snprintf(node->etcd_address, sizeof(node->etcd_address), "%.*s:%u",
-                 (int)(strrchr(host, ':') - host), host, address.port);
-    }
-}
-
-static int addresses_open(struct node *node)
-{
-    const struct config *config = &node->config;
     char error_text[ERROR_TEXT_BYTES] = "";
-    if (address_open(config->http_listen, node->http_listen, sizeof(node->http_listen),
-                     &node->http_reserved, error_text) != 0) {
-        return fail_start("clients cannot be served", error_text);
-    }
-    if (address_open(config->raft_listen, node->raft_listen, sizeof(node->raft_listen),
-                     &node->raft_reserved, error_text) != 0) {
-        return fail_start("peers cannot be served", error_text);
-    }
-    if (*config->consul_listen != '\0' &&
-        address_open(config->consul_listen, node->consul_listen, sizeof(node->consul_listen),
-                     &node->consul_reserved, error_text) != 0) {
-        return fail_start("clients of Consul cannot be served", error_text);
-    }
-    if (*config->etcd_listen != '\0' &&
-        address_open(config->etcd_listen, node->etcd_listen, sizeof(node->etcd_listen),
-                     &node->etcd_reserved, error_text) != 0) {
-        return fail_start("clients of etcd cannot be served", error_text);
-    }
-    etcd_address_choose(node);
-    return 0;
+    const char *what =
+        addresses_open(&node->addresses, &node->config, error_text, sizeof(error_text));
+    return what == NULL ? 0 : fail_start(what, error_text);
 }
 
 /* -------------------------------------------------------------------------------------
@@ -347,6 +294,13 @@ static unsigned http_loops(const struct node *node)
     return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
 }
 
+static bool member_runs(void *context, const char *address, uint64_t incarnation,
+                        uint64_t cluster_id)
+{
+    struct node *node = context;
+    return joining_member_runs(&node->joining, address, incarnation, cluster_id);
+}
+
 static int replica_open(struct node *node)
 {
     const struct config *config = &node->config;
@@ -361,15 +315,15 @@ static int replica_open(struct node *node)
         .former_directory = node->datadir.former_log_path,
         .identity_path = node->datadir.identity_path,
         .name = config->node_id,
-        .raft_address = raft_address(node),
-        .raft_listen = node->raft_listen,
-        .http_address = http_address(node),
+        .raft_address = node->addresses.raft_told,
+        .raft_listen = node->addresses.raft.listen,
+        .http_address = node->addresses.http_told,
         .version = TIERKV_VERSION,
         .bootstrap = joining_bootstraps(&node->joining),
         .founder = node->joining.founder,
         .force_new_cluster = config->force_new_cluster,
         .restored_cluster_id = node->restored_cluster_id,
-        .member_runs = joining_member_runs,
+        .member_runs = member_runs,
         .election_timeout_ms = (uint32_t)config->election_timeout,
         .heartbeat_ms = (uint32_t)config->heartbeat,
         .operations_max = (uint32_t)config->operations_max,
@@ -397,11 +351,11 @@ static int replica_open(struct node *node)
         .on_failed = on_replica_failed,
         .context = node,
     };
-    memcpy(options.etcd_address, node->etcd_address, sizeof(options.etcd_address));
+    memcpy(options.etcd_address, node->addresses.etcd_told, sizeof(options.etcd_address));
     if (replica_start(&options, &node->replica, error_text, sizeof(error_text)) != 0) {
         return fail_start("raft not started", error_text);
     }
-    listeners_close(&node->raft_reserved);
+    listeners_close(&node->addresses.raft.reserved);
     storage_lead_to(&node->storage, node->replica);
     return 0;
 }
@@ -422,9 +376,9 @@ static int http_open(struct node *node)
     const struct config *config = &node->config;
     char error_text[ERROR_TEXT_BYTES] = "";
     const struct http_server_options options = {
-        .listen = node->http_listen,
-        .etcd_listen = node->etcd_listen,
-        .second_listen = node->consul_listen,
+        .listen = node->addresses.http.listen,
+        .etcd_listen = node->addresses.etcd.listen,
+        .second_listen = node->addresses.consul.listen,
         .loops = http_loops(node),
         .connections_max = node->connections_max,
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
@@ -458,14 +412,12 @@ static int http_open(struct node *node)
     if (http_server_start(&options, &node->http, error_text, sizeof(error_text)) != 0) {
         return fail_start("clients cannot be served", error_text);
     }
-    listeners_close(&node->http_reserved);
-    listeners_close(&node->etcd_reserved);
-    listeners_close(&node->consul_reserved);
-    if (*node->etcd_listen != '\0') {
-        log_info("clients of etcd are served", LOG_TEXT("etcd", node->etcd_listen));
+    addresses_release(&node->addresses);
+    if (*node->addresses.etcd.listen != '\0') {
+        log_info("clients of etcd are served", LOG_TEXT("etcd", node->addresses.etcd.listen));
     }
-    if (*node->consul_listen != '\0') {
-        log_info("clients of Consul are served", LOG_TEXT("consul", node->consul_listen));
+    if (*node->addresses.consul.listen != '\0') {
+        log_info("clients of Consul are served", LOG_TEXT("consul", node->addresses.consul.listen));
     }
     return 0;
 }
@@ -483,8 +435,8 @@ static int dns_open(struct node *node)
 static int joining_open(struct node *node)
 {
     const char *reason;
-    if (joining_start(&node->joining, node->replica, http_address(node), raft_address(node),
-                      node->etcd_address, &reason) != 0) {
+    if (joining_start(&node->joining, node->replica, node->addresses.http_told,
+                      node->addresses.raft_told, node->addresses.etcd_told, &reason) != 0) {
         return fail_start("joining not started", reason);
     }
     return 0;
@@ -494,14 +446,15 @@ static int node_open(struct node *node)
 {
     memory_share(node);
     if (figures_read(node) != 0 || descriptors_open(node) != 0 || directory_open(node) != 0 ||
-        addresses_open(node) != 0 || tiers_open_by_settings(node) != 0 || replica_open(node) != 0 ||
+        ports_open(node) != 0 || tiers_open_by_settings(node) != 0 || replica_open(node) != 0 ||
         backups_open_for(node) != 0 || http_open(node) != 0 || dns_open(node) != 0 ||
         joining_open(node) != 0) {
         return -1;
     }
-    log_info("ready", LOG_TEXT("http", node->http_listen),
-             LOG_TEXT("http_address", http_address(node)), LOG_TEXT("raft", node->raft_listen),
-             LOG_TEXT("raft_address", raft_address(node)),
+    log_info("ready", LOG_TEXT("http", node->addresses.http.listen),
+             LOG_TEXT("http_address", node->addresses.http_told),
+             LOG_TEXT("raft", node->addresses.raft.listen),
+             LOG_TEXT("raft_address", node->addresses.raft_told),
              LOG_TEXT("node", replica_name(node->replica)),
              LOG_HEX("raft_id", replica_raft_id(node->replica)),
              LOG_TEXT("data_dir", node->config.data_dir), LOG_TEXT("version", TIERKV_VERSION));
@@ -542,10 +495,7 @@ static int node_close(struct node *node)
     if (node->datadir_opened) {
         datadir_close(&node->datadir);
     }
-    listeners_close(&node->http_reserved);
-    listeners_close(&node->raft_reserved);
-    listeners_close(&node->etcd_reserved);
-    listeners_close(&node->consul_reserved);
+    addresses_release(&node->addresses);
     node->http = NULL;
     node->feed = NULL;
     node->backups = NULL;

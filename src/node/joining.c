@@ -16,14 +16,11 @@
 /* After this time without a word from the leader, it may be out of reach for good. */
 #define LEADER_SILENT_MS 3000
 
-/* A process is one node. The replica calls joining_member_runs() without a context of ours. */
-static struct asker asker;
-
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
-    asker.tls = tls;
-    asker.token_file = config->join_token_file;
-    asker.requires_tls =
+    joining->asker.tls = tls;
+    joining->asker.token_file = config->join_token_file;
+    joining->asker.requires_tls =
         tls_mode(tls, TLS_CLIENTS) == TLS_REQUIRED || strstr(config->join, "https://") != NULL;
     const char *initial_cluster = config->initial_cluster;
     joining->config = config;
@@ -37,13 +34,12 @@ bool joining_bootstraps(const struct joining *joining)
            (*config->join == '\0' && *config->initial_cluster == '\0' && !config->observer);
 }
 
-bool joining_member_runs(void *context, const char *http_address, uint64_t incarnation,
+bool joining_member_runs(struct joining *joining, const char *http_address, uint64_t incarnation,
                          uint64_t cluster_id)
 {
-    (void)context;
     struct neighbour neighbour;
     const enum asker_result result =
-        neighbour_ask(&asker, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour);
+        neighbour_ask(&joining->asker, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour);
     /* A node that refuses the question may be of this cluster, which must not be formed twice. */
     if (result == ASKER_BARRED) {
         return cluster_id != UINT64_MAX;
@@ -194,7 +190,8 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         *joining->endpoints = '\0';
     }
     *ret_reason = observer_obstacle(joining, http_address, &status);
-    if (*ret_reason == NULL && !asker_check(&asker, joining->obstacle, sizeof(joining->obstacle))) {
+    if (*ret_reason == NULL &&
+        !asker_check(&joining->asker, joining->obstacle, sizeof(joining->obstacle))) {
         *ret_reason = joining->obstacle;
     }
     if (*ret_reason != NULL) {
@@ -202,7 +199,7 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     }
     const bool is_told = *config->join != '\0' || *config->initial_cluster != '\0';
     const struct joiner_options options = {
-        .asker = &asker,
+        .asker = &joining->asker,
         .endpoints = joining->endpoints,
         .node = {.name = replica_name(replica),
                  .http_address = http_address,

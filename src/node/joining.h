@@ -4,6 +4,7 @@
 #define TIERKV_NODE_JOINING_H
 
 #include "base/config.h"
+#include "node/asker.h"
 #include "raft/replica.h"
 
 #include <stdbool.h>
@@ -12,6 +13,7 @@
  * restart of the replica. */
 struct joining {
     struct joiner *joiner;
+    struct asker asker;
     const struct config *config;
     struct replica *replica;
     const char *http_address, *raft_address; /* Advertised */
@@ -27,7 +29,7 @@ void joining_prepare(struct joining *joining, const struct config *config, struc
 /* Whether a replica with a new directory begins as a cluster of one. */
 bool joining_bootstraps(const struct joining *joining);
 /* For replica_options.member_runs. */
-bool joining_member_runs(void *context, const char *http_address, uint64_t incarnation,
+bool joining_member_runs(struct joining *joining, const char *http_address, uint64_t incarnation,
                          uint64_t cluster_id);
 
 /* Starts a thread that does what this node needs to be a member. Borrows the addresses. Returns 0,

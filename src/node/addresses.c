@@ -1,0 +1,62 @@
+#include "node/addresses.h"
+
+#include "base/address.h"
+#include "node/listen.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool port_reserve(struct addresses_port *port, const char *wanted, char *error_text,
+                         size_t error_text_size)
+{
+    char listen[sizeof(port->listen)];
+    snprintf(listen, sizeof(listen), "%s", *port->listen != '\0' ? port->listen : wanted);
+    return *listen == '\0' || listen_reserve(listen, port->listen, sizeof(port->listen),
+                                             &port->reserved, error_text, error_text_size) == 0;
+}
+
+static const char *told(const char *setting, const struct addresses_port *port)
+{
+    return *setting != '\0' ? setting : port->listen;
+}
+
+/* A listener on every address is reached at the host that other clients are told. */
+static void etcd_told_choose(struct addresses *addresses, const struct config *config)
+{
+    const char *wanted = told(config->etcd_address, &addresses->etcd);
+    struct address address;
+    if (address_parse(wanted, &address)) {
+        const char *host = address_is_wildcard(&address) ? addresses->http_told : wanted;
+        snprintf(addresses->etcd_told, sizeof(addresses->etcd_told), "%.*s:%u",
+                 (int)(strrchr(host, ':') - host), host, address.port);
+    }
+}
+
+const char *addresses_open(struct addresses *addresses, const struct config *config,
+                           char *error_text, size_t error_text_size)
+{
+    if (!port_reserve(&addresses->http, config->http_listen, error_text, error_text_size)) {
+        return "clients cannot be served";
+    }
+    if (!port_reserve(&addresses->raft, config->raft_listen, error_text, error_text_size)) {
+        return "peers cannot be served";
+    }
+    if (!port_reserve(&addresses->consul, config->consul_listen, error_text, error_text_size)) {
+        return "clients of Consul cannot be served";
+    }
+    if (!port_reserve(&addresses->etcd, config->etcd_listen, error_text, error_text_size)) {
+        return "clients of etcd cannot be served";
+    }
+    addresses->http_told = told(config->http_address, &addresses->http);
+    addresses->raft_told = told(config->raft_address, &addresses->raft);
+    etcd_told_choose(addresses, config);
+    return NULL;
+}
+
+void addresses_release(struct addresses *addresses)
+{
+    listeners_close(&addresses->http.reserved);
+    listeners_close(&addresses->raft.reserved);
+    listeners_close(&addresses->consul.reserved);
+    listeners_close(&addresses->etcd.reserved);
+}
