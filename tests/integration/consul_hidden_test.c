@@ -213,6 +213,13 @@ static void a_stranger_neither_lists_nor_ends_a_session(void **state)
     consul_expect_lock("s/ann/1", "acquire", session, "", "true");
     consul_token = bob;
     naming_put_gets(path, "", 403, DENIED);
+    char renewal[96];
+    snprintf(renewal, sizeof(renewal), "/v1/session/renew/%s", session);
+    naming_put_gets(renewal, "", 403, DENIED);
+    consul_expect_lock("s/bob/1", "acquire", session, "", "true");
+    consul_token = ann; /* That takes nothing from her */
+    naming_put_gets(renewal, "", 200, "of ann");
+    consul_token = bob;
 
     struct consul_poll poll;
     consul_poll_start(&poll, "/v1/session/list", naming_index_of("/v1/session/list"));
@@ -221,7 +228,9 @@ static void a_stranger_neither_lists_nor_ends_a_session(void **state)
 
     as_root();
     EXPECT_PICK("/v1/session/list", "User", "ann");
+    consul_token = ann;
     consul_session_end(session);
+    as_root();
 }
 
 /* ---- Services ---- */

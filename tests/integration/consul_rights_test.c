@@ -101,7 +101,7 @@ static const struct rights_probe probes[] = {
      .prepare = session_make},
 
     {"PUT", "/v1/session/create", .needs = {SOMEWHERE}},
-    WITH_SESSION("PUT", "/v1/session/renew/%s", .needs = {SOMEWHERE}),
+    WITH_SESSION("PUT", "/v1/session/renew/%s", .needs = {{RIGHT_WRITE | RIGHT_LOCK, .key = "lock"}}),
     WITH_SESSION("PUT", "/v1/session/destroy/%s", .needs = {{RIGHT_WRITE | RIGHT_LOCK, .key = "lock"}}),
     WITH_SESSION("GET", "/v1/session/info/%s", .needs = {ANY_ON_KEYS}, .shows = "held"),
     {"GET", "/v1/session/list", .needs = {ANY_ON_KEYS}},

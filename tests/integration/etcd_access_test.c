@@ -255,7 +255,16 @@ static void leases_of_others_are_neither_listed_nor_used(void **state)
     root_do("/v3/kv/put", "{'key': <b>, 'lease': 1}");
     root_do("/v3/kv/put", "{'key': <a/1>, 'lease': 2}");
     assert_true(shows(rights.root, "/v3/lease/leases", "{}", "[{\"ID\":\"1\"},{\"ID\":\"2\"}]"));
-    assert_true(shows(token, "/v3/lease/leases", "{}", "[{\"ID\":\"2\"}]"));
+    const char *bob = rights_user(&rights, "bob", ALL);
+    expect(0, bob, "/v3/lease/grant", "{'TTL': 999, 'ID': 3}"); /* It has no key yet */
+    expect(0, token, "/v3/lease/grant", "{'TTL': 999, 'ID': 4}");
+    assert_true(shows(token, "/v3/lease/leases", "{}", "[{\"ID\":\"4\"}]"));
+    expect(7, token, "/v3/kv/put", "{'key': <a/3>, 'lease': 3}");
+    expect(7, token, "/v3/lease/revoke", "{'ID': 3}");
+    expect(7, token, RPC "Lease/LeaseKeepAlive", "{'ID#1': 3}");
+    expect(0, token, "/v3/kv/put", "{'key': <a/4>, 'lease': 4}");
+    expect(0, bob, "/v3/lease/revoke", "{'ID': 4}"); /* Now its key decides */
+    expect(0, bob, "/v3/lease/revoke", "{'ID': 3}");
     expect(7, token, RPC "Lease/LeaseKeepAlive", "{'ID#1': 1}");
     expect(7, token, "/v3/lock/lock", "{'name': <a/door>, 'lease': 1}");
     expect(7, token, "/v3/kv/txn",

@@ -167,6 +167,8 @@ static void a_right_on_a_longest_key_holds_for_lists_and_watches(void **state)
 static void nobody_gets_power_over_keys_through_their_lease(void **state)
 {
     assert_int_equal(ask(ann, "POST", "/lease", "{'ttl':3600,'lease':1}"), 200);
+    assert_int_equal(ask(bob, "PUT", "/key/bob/1?lease=1", "1"), 403); /* It has no key yet */
+    assert_int_equal(ask(bob, "DELETE", "/lease/1", NULL), 403);
     assert_int_equal(ask(ann, "PUT", "/key/ann/1?lease=1", "1"), 200);
 
     assert_int_equal(ask(bob, "PUT", "/key/bob/1?lease=1", "1"), 403);

@@ -12,6 +12,7 @@
 #include "api/consul/session_rights.h"
 #include "api/consul/tree.h"
 #include "base/clock.h"
+#include "http/lease_maker.h"
 #include "http/topics.h"
 
 #include <endian.h>
@@ -39,7 +40,12 @@ static bool session_write(struct text *json, uint64_t lease, const char *text, s
     session_id_print(lease, id);
     snprintf(part, sizeof(part), "%s{\"ID\":\"%s\"", json->n > 1 ? "," : "", id);
     text_add_string(json, part);
-    text_add(json, text, text_len);
+    const struct lease_maker maker = lease_maker_read(text, text_len);
+    text_add(json, text, maker.kind_len);
+    if (maker.name_len > 0) {
+        text_add_string(json, ",\"User\":");
+        entry_write_key(json, maker.name, maker.name_len);
+    }
     revision = revision > 0 ? revision : 1;
     snprintf(part, sizeof(part), ",\"CreateIndex\":%" PRIu64 ",\"ModifyIndex\":%" PRIu64 "}",
              revision, revision);
@@ -53,10 +59,9 @@ struct session {
     struct request *request;
     struct loop *loop;
     uint64_t lease;
-    const char *id;    /* As the client has sent it */
-    struct text node;  /* What the texts of a list must contain; empty: nothing */
-    struct text owner; /* See session_owner_write() */
-    uint64_t stamp;    /* Before the read: no session has begun or ended after this revision */
+    const char *id;   /* As the client has sent it */
+    struct text node; /* What the texts of a list must contain; empty: nothing */
+    uint64_t stamp;   /* Before the read: no session has begun or ended after this revision */
     unsigned n_waits;
     struct text json;
     struct tiers_range range;
@@ -72,7 +77,6 @@ static void session_disposed(void *pointer)
         tiers_reader_range_cancel(session->loop->reader, &session->range);
     }
     free(session->node.bytes);
-    free(session->owner.bytes);
     free(session->json.bytes);
 }
 
@@ -204,7 +208,8 @@ static bool is_wanted(const struct session *session, const char *text, size_t n)
 {
     return (session->node.n == 0 ||
             memmem(text, n, session->node.bytes, session->node.n) != NULL) &&
-           (session_is_master(session->request) || session_is_owner(&session->owner, text, n));
+           (session_is_master(session->request) ||
+            lease_maker_is(session->request->caller, text, n));
 }
 
 static void page_read(struct session *session, size_t from_len);
@@ -315,7 +320,7 @@ static void keys_told(struct request *request, const struct replica_operation *o
 
     if (operation->status != 0) {
         ended(request, operation);
-    } else if (session_may_end(request, &session->owner, operation->lease)) {
+    } else if (session_may_use(request, operation->lease)) {
         submit(request, replica_lease_end_new(session->lease), ended);
     }
 }
@@ -358,9 +363,8 @@ static void session_create(struct request *request)
         return;
     }
     struct text text = {.bytes = body.text, .n = strlen(body.text), .capacity = strlen(body.text)};
-    if (session->owner.n > 0) {
-        text_add(&text, session->owner.bytes, session->owner.n);
-    }
+    char maker[LEASE_MAKER_TEXT_BYTES];
+    text_add_string(&text, lease_maker_sign(request->caller, "", maker));
     session->lease = session_lease_new();
     uint64_t kind =
         COMMAND_LEASE_SESSION | (body.deletes ? COMMAND_LEASE_DELETES : COMMAND_LEASE_RELEASES);
@@ -384,14 +388,27 @@ static void session_create(struct request *request)
 
 /* ---- Requests ---- */
 
+static void renew_if_allowed(struct request *request, const struct replica_operation *operation)
+{
+    const struct session *session = request->own;
+
+    if (operation->status != 0) {
+        renewed(request, operation);
+    } else if (session_may_use(request, operation->lease)) {
+        submit(request, replica_lease_new(REPLICA_LEASE_RENEW, session->lease), renewed);
+    }
+}
+
 static void session_renew(struct request *request)
 {
     struct session *session = request->own;
 
     if (session->lease == 0) {
         not_found(session);
-    } else {
+    } else if (session_is_master(request)) {
         submit(request, replica_lease_new(REPLICA_LEASE_RENEW, session->lease), renewed);
+    } else {
+        submit(request, replica_lease_new(REPLICA_LEASE_GET, session->lease), renew_if_allowed);
     }
 }
 
@@ -421,10 +438,7 @@ static const struct {
 
 static void begin(h2o_req_t *req, struct loop *loop, size_t route, struct session *session)
 {
-    session_owner_write(&caller_of(req)->identity, &session->owner);
-    if (session->owner.failed) {
-        answer_text(req, loop, 500, "out of memory");
-    } else if (strcmp(routes[route].method, "GET") == 0) {
+    if (strcmp(routes[route].method, "GET") == 0) {
         session->poll.read = routes[route].begin;
         session->poll.reads_first = true;
         poll_begin(req, loop, &session->poll);

@@ -30,6 +30,14 @@ enum step {
     STEP_DONE,           /* call->error, or the answer */
 };
 
+/* Whether the caller may use a lease. */
+struct lease_check {
+    uint64_t id;
+    bool is_found;     /* This node has the lease, or keys of it */
+    bool is_confirmed; /* This node has all that the leader had */
+    enum step (*then)(struct call *call);
+};
+
 struct call {
     struct arena arena; /* Of the request and the answer */
     struct arena work;  /* Of what was read. Each attempt begins anew */
@@ -73,7 +81,7 @@ struct call {
     struct span span; /* Of that */
     uint64_t compact_revision;
     const char *password_hash;
-    enum step (*lease_permitted)(struct call *call);
+    struct lease_check lease_check;
     bool *foreign; /* For each lease of a list: the caller does not see it */
 };
 

@@ -2,6 +2,7 @@
 #include "api/etcd/call.h"
 
 #include "api/etcd/permit.h"
+#include "http/lease_maker.h"
 #include "naming/item.h"
 #include "watch/ranges.h"
 
@@ -76,7 +77,10 @@ static enum step grant(struct call *call)
     while (lease->id == 0 && getrandom(&lease->id, sizeof(lease->id), 0) == sizeof(lease->id)) {
         lease->id >>= 1; /* Clients take it for a signed number */
     }
-    return submit(call, replica_lease_set_new(lease->id, (uint64_t)lease->ttl * 1000, ""), granted);
+    char text[LEASE_MAKER_TEXT_BYTES];
+    lease_maker_sign(call->caller, "", text);
+    return submit(call, replica_lease_set_new(lease->id, (uint64_t)lease->ttl * 1000, text),
+                  granted);
 }
 
 void etcd_call_lease_grant(struct call *call, int64_t ttl, int64_t id)
@@ -185,21 +189,69 @@ static enum step keys_ask(struct call *call, uint64_t id, enum step (*taken)(str
 
 /* ---- Who may use a lease ---- */
 
+static enum step check_begin(struct call *call);
+
+static enum step check_confirmed(struct call *call)
+{
+    call->lease_check.is_confirmed = true;
+    return call->status == 0 ? check_begin(call) : fail_or(call, STEP_DONE);
+}
+
+static bool maker_permit(struct call *call, const struct tiers_row *row)
+{
+    size_t n;
+    const char *text = replica_lease_text(row->value, row->value_len, &n);
+
+    call->lease_check.is_found = true;
+    return !lease_maker_excludes(call->loop, call->caller, text, n) ||
+           permit(call, RIGHTS_ON_LEASES, scope_keys("", 0, "", 0));
+}
+
+/* A lease that does not exist passes. But this node may lag behind its beginning. */
+static enum step maker_permitted(struct call *call)
+{
+    if (call->lease_check.is_found || call->lease_check.is_confirmed) {
+        return call->lease_check.then(call);
+    }
+    call->resume = check_confirmed;
+    return STEP_CONFIRM;
+}
+
+static enum step maker_taken(struct call *call)
+{
+    return rows_take(call, maker_permit, maker_permitted);
+}
+
 static bool key_permit(struct call *call, const struct tiers_row *row)
 {
+    call->lease_check.is_found = true;
     return permit(call, RIGHTS_ON_LEASES, scope_key(row->value, row->value_len));
+}
+
+static enum step keys_permitted(struct call *call)
+{
+    unsigned char key[REPLICA_LEASE_KEY_BYTES];
+
+    replica_lease_key(call->lease_check.id, key);
+    return call->lease_check.is_found ? call->lease_check.then(call)
+                                      : rows_ask(call, key, sizeof(key), maker_taken);
 }
 
 static enum step keys_permit(struct call *call)
 {
-    return rows_take(call, key_permit, call->lease_permitted);
+    return rows_take(call, key_permit, keys_permitted);
+}
+
+static enum step check_begin(struct call *call)
+{
+    return keys_ask(call, call->lease_check.id, keys_permit);
 }
 
 enum step etcd_call_lease_permit(struct call *call, uint64_t id,
                                  enum step (*then)(struct call *call))
 {
-    call->lease_permitted = then;
-    return id_permit(call, id) ? keys_ask(call, id, keys_permit) : STEP_DONE;
+    call->lease_check = (struct lease_check){.id = id, .then = then};
+    return id_permit(call, id) ? check_begin(call) : STEP_DONE;
 }
 
 /* ---- Questions ---- */
@@ -378,6 +430,17 @@ static enum step foreign_find(struct call *call)
                                  : etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
 }
 
+/* `row` is a lease's own. */
+static bool is_listed(const struct call *call, const struct tiers_row *row)
+{
+    size_t n;
+    const char *text = replica_lease_text(row->value, row->value_len, &n);
+
+    return !naming_is_timer(row_id(row)) &&
+           (!lease_maker_is_other(call->caller, text, n) ||
+            caller_has(call->loop, call->caller, RIGHTS_ON_LEASES, scope_keys("", 0, "", 0)));
+}
+
 static bool lease_take(struct call *call, const struct tiers_row *row)
 {
     struct etcd_lease_answer *lease = &call->lease;
@@ -391,7 +454,7 @@ static bool lease_take(struct call *call, const struct tiers_row *row)
         return false;
     }
     lease->leases = items;
-    if (!naming_is_timer(row_id(row))) {
+    if (is_listed(call, row)) {
         lease->leases[lease->n_leases++] = row_id(row);
     }
     return true;

@@ -9,6 +9,7 @@
 #include "http/body.h"
 #include "http/body_fault.h"
 #include "http/forward.h"
+#include "http/lease_maker.h"
 #include "http/parameters.h"
 #include "http/request.h"
 #include "http/respond.h"
@@ -284,7 +285,10 @@ static void lease_make(h2o_req_t *req, struct loop *loop)
         if (lease.ttl_ms == 0) {
             body_answer(req, loop, "the body has no ttl: {\"ttl\":\"30s\"}");
         } else if ((request = request_of(req, loop, &lease)) != NULL) {
-            request_submit(request, replica_lease_set_new(lease.id, lease.ttl_ms, ""), set_replied);
+            char text[LEASE_MAKER_TEXT_BYTES];
+            lease_maker_sign(request->caller, "", text);
+            request_submit(request, replica_lease_set_new(lease.id, lease.ttl_ms, text),
+                           set_replied);
         }
     }
     body_object_free(&body);

@@ -2,6 +2,7 @@
 #include "api/native/lease_rights.h"
 
 #include "api/native/permit.h"
+#include "http/lease_maker.h"
 #include "http/respond.h"
 
 #include <stdlib.h>
@@ -26,12 +27,20 @@ static bool may_all_keys(struct loop *loop, const struct caller *caller)
     return caller_has(loop, caller, LEASE_RIGHTS, scope_all());
 }
 
+bool lease_is_of_lock(const struct replica_lease *lease)
+{
+    return h2o_memis(lease->text, lease_maker_read(lease->text, lease->text_len).kind_len,
+                     H2O_STRLIT(LEASE_TEXT_LOCK));
+}
+
 /* False: the caller lacks no right. */
 static bool lack_find(struct loop *loop, const struct caller *caller,
                       const struct replica_lease *lease, struct scope *ret_scope)
 {
-    const bool is_session = lease->text_len > 0 && strcmp(lease->text, LEASE_TEXT_LOCK) != 0;
-    if (lease->more_keys || is_session) {
+    const bool is_session =
+        lease_maker_read(lease->text, lease->text_len).kind_len > 0 && !lease_is_of_lock(lease);
+    if (lease->more_keys || is_session ||
+        (lease->n_keys == 0 && lease_maker_excludes(loop, caller, lease->text, lease->text_len))) {
         *ret_scope = scope_all();
         return !may_all_keys(loop, caller);
     }

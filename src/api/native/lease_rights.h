@@ -1,9 +1,9 @@
-/* Who may use a lease. A lease has no owner, so its keys decide: a caller may end or renew it, or bind a key
- * to it, only with the right write or lock on all of them. Without the last rule anybody could add a key on
- * which the lease's client has no right, and so keep that client from renewing it.
+/* Who may use a lease. Its keys decide: a caller may end or renew it, or bind a key to it, only with the right
+ * write or lock on all of them. Without the last rule anybody could add a key on which the lease's client has
+ * no right, and so keep that client from renewing it. For a lease without keys see http/lease_maker.h.
  *
  * A look-up returns REPLICA_LEASE_KEYS_MAX keys. A larger lease needs the right on all keys that there can
- * be, and other callers cannot make one. So does a session of Consul, which has an owner.
+ * be, and other callers cannot make one. So does a session of Consul.
  * Runs on the loop's thread. */
 #ifndef TIERKV_API_NATIVE_LEASE_RIGHTS_H
 #define TIERKV_API_NATIVE_LEASE_RIGHTS_H
@@ -19,7 +19,9 @@ struct lease_use {
     size_t key_len;
 };
 
-/* Whether the caller may use the lease that a REPLICA_LEASE_GET has found. */
+/* Whether the lease that a REPLICA_LEASE_GET has found was made for a lock. */
+bool lease_is_of_lock(const struct replica_lease *lease);
+/* Whether the caller may use that lease. */
 bool lease_rights_hold(struct loop *loop, const struct caller *caller,
                        const struct replica_lease *lease);
 

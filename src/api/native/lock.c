@@ -16,6 +16,7 @@
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "http/base64.h"
+#include "http/lease_maker.h"
 #include "http/parameters.h"
 #include "http/request.h"
 #include "http/respond.h"
@@ -237,9 +238,10 @@ static void present_read(struct request *request, int status, const struct tiers
     } else if (status != 0 && status != TIERS_NOT_FOUND) {
         value_answer_error(request_take(request), loop, status);
     } else if (taking->is_made) {
+        char text[LEASE_MAKER_TEXT_BYTES];
+        lease_maker_sign(request->caller, LEASE_TEXT_LOCK, text);
         request->vanished = lease_give_up;
-        request_submit(
-            request, replica_lease_set_new(taking->lease, taking->ttl_ms, LEASE_TEXT_LOCK), leased);
+        request_submit(request, replica_lease_set_new(taking->lease, taking->ttl_ms, text), leased);
     } else {
         lease_rights_check_one(request,
                                (struct lease_use){taking->lease, request->key, request->key_len},
@@ -374,7 +376,7 @@ static void lease_found(struct request *request, const struct replica_operation 
     } else if (operation->status != 0) {
         respond_replica_error(request, operation->status, true);
     } else {
-        giving->ends_lease = strcmp(operation->lease->text, LEASE_TEXT_LOCK) == 0 &&
+        giving->ends_lease = lease_is_of_lock(operation->lease) &&
                              lease_rights_hold(request->loop, request->caller, operation->lease);
         request_submit(request, release_new(request, giving->lease), released);
     }

@@ -1,0 +1,51 @@
+/* See lease_maker.h. */
+#include "http/lease_maker.h"
+
+#include <stdio.h>
+#include <string.h>
+
+const char *lease_maker_sign(const struct caller *caller, const char *kind,
+                             char ret_text[static LEASE_MAKER_TEXT_BYTES])
+{
+    const char *name = caller->identity.name;
+    snprintf(ret_text, LEASE_MAKER_TEXT_BYTES, "%.*s%s%s", LEASE_MAKER_KIND_BYTES_MAX, kind,
+             *name != '\0' ? "\n" : "", name);
+    return ret_text;
+}
+
+struct lease_maker lease_maker_read(const char *text, size_t n)
+{
+    const char *end = n > 0 ? memchr(text, '\n', n) : NULL;
+    if (end == NULL) {
+        return (struct lease_maker){.kind_len = n, .name = ""};
+    }
+    const size_t kind_len = (size_t)(end - text);
+    return (struct lease_maker){
+        .kind_len = kind_len, .name = end + 1, .name_len = n - kind_len - 1};
+}
+
+bool lease_maker_is(const struct caller *caller, const char *text, size_t n)
+{
+    const struct lease_maker maker = lease_maker_read(text, n);
+    return maker.name_len == strlen(caller->identity.name) &&
+           memcmp(maker.name, caller->identity.name, maker.name_len) == 0;
+}
+
+bool lease_maker_is_other(const struct caller *caller, const char *text, size_t n)
+{
+    return lease_maker_read(text, n).name_len > 0 && !lease_maker_is(caller, text, n);
+}
+
+bool lease_maker_excludes(struct loop *loop, const struct caller *caller, const char *text,
+                          size_t n)
+{
+    if (!lease_maker_is_other(caller, text, n)) {
+        return false;
+    }
+    const struct lease_maker maker = lease_maker_read(text, n);
+    char name[GRANTS_NAME_BYTES_MAX + 1];
+    snprintf(name, sizeof(name), "%.*s", (int)maker.name_len, maker.name);
+    const struct grants *grants = loop_grants(loop);
+    const struct grants_user *user = grants_user(grants, name);
+    return user == NULL || !grants_is_admin(grants, user);
+}
