@@ -13,6 +13,11 @@ static const char *const verb_names[] = {
 #undef X
 };
 
+const char *grants_verb_name(enum grants_verb verb)
+{
+    return verb_names[verb];
+}
+
 const char *grants_refusal_text(enum grants_refusal refusal)
 {
     static const char *const texts[] = {
@@ -77,17 +82,67 @@ static bool edit_read(json_t *json, struct edit *edit)
     return false;
 }
 
-bool grants_change_subject(const char *text, size_t bytes, struct grants_subject *ret_subject)
+struct decoded {
+    struct grants_change change;
+    struct grants_token token;
+    const char *roles[GRANTS_USER_ROLES_MAX];
+    struct grant grants[GRANTS_ROLE_GRANTS_MAX];
+    unsigned char
+        room[]; /* As large as the encoded change, which has more than its texts and bounds */
+};
+
+/* The text goes to *room, which moves on. NULL stays NULL. */
+static const char *text_keep(const char *text, unsigned char **room)
+{
+    if (text == NULL) {
+        return NULL;
+    }
+    const char *kept = memcpy(*room, text, strlen(text) + 1);
+    *room += strlen(text) + 1;
+    return kept;
+}
+
+static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
+{
+    unsigned char *room = decoded->room;
+    struct grants_change *change = &decoded->change;
+    *change = (struct grants_change){.verb = edit->verb,
+                                     .roles = edit->roles != NULL ? decoded->roles : NULL,
+                                     .n_roles = json_array_size(edit->roles),
+                                     .token = edit->token != NULL ? &decoded->token : NULL,
+                                     .rights = (unsigned)edit->rights,
+                                     .grants = decoded->grants,
+                                     .n_grants = json_array_size(edit->grants),
+                                     .enables = edit->enables != 0,
+                                     .adds_root = edit->adds_root != 0};
+    change->name = text_keep(edit->name, &room);
+    change->password = text_keep(json_string_value(edit->password), &room);
+    bool valid = change->n_roles <= GRANTS_USER_ROLES_MAX &&
+                 change->n_grants <= GRANTS_ROLE_GRANTS_MAX &&
+                 (edit->token == NULL || row_token_read(edit->token, &decoded->token));
+    for (size_t i = 0; i < change->n_roles && valid; i++) {
+        decoded->roles[i] = text_keep(json_string_value(json_array_get(edit->roles, i)), &room);
+        valid = decoded->roles[i] != NULL;
+    }
+    for (size_t i = 0; i < change->n_grants && valid; i++) {
+        valid = row_grant_read(json_array_get(edit->grants, i), &room, &decoded->grants[i]);
+    }
+    return valid;
+}
+
+struct grants_change *grants_change_decode(const char *text, size_t bytes)
 {
     json_t *json = NULL;
     struct edit edit = {0};
-    const bool valid = row_parse(text, bytes, &json) == 0 && edit_read(json, &edit);
-    if (valid) {
-        ret_subject->verb = verb_names[edit.verb];
-        memcpy(ret_subject->name, edit.name, strlen(edit.name) + 1);
+    struct decoded *decoded = row_parse(text, bytes, &json) == 0 && edit_read(json, &edit)
+                                  ? malloc(sizeof(*decoded) + bytes)
+                                  : NULL;
+    if (decoded != NULL && !decoded_fill(&edit, decoded)) {
+        free(decoded);
+        decoded = NULL;
     }
     json_decref(json);
-    return valid;
+    return decoded != NULL ? &decoded->change : NULL;
 }
 
 /* ---- Rows ---- */

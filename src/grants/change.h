@@ -75,13 +75,9 @@ struct grants_change {
 /* A text from malloc. NULL: out of memory, a text is not UTF-8, or a bound is too long. */
 char *grants_change_encode(const struct grants_change *change);
 
-/* What a change is about, without its secrets. */
-struct grants_subject {
-    const char *verb;
-    char name[GRANTS_NAME_BYTES_MAX + 1];
-};
-/* False: it is not valid. */
-bool grants_change_subject(const char *text, size_t bytes, struct grants_subject *ret_subject);
+/* One block from malloc, with all that the change points to. NULL: it is not valid, or out of memory. */
+struct grants_change *grants_change_decode(const char *text, size_t bytes);
+const char *grants_verb_name(enum grants_verb verb);
 
 /* Takes any bytes. Returns an enum grants_refusal, or GRANTS_NO_MEMORY. If it is accepted, the caller has
  * a reference to *ret_after. */

@@ -60,7 +60,7 @@ static bool text_read(const char *text, char *ret_text, size_t size)
     return true;
 }
 
-static bool token_read(json_t *json, struct grants_token *ret_token)
+bool row_token_read(json_t *json, struct grants_token *ret_token)
 {
     const char *digest, *label;
     size_t n;
@@ -109,14 +109,13 @@ static int user_read(json_t *json, struct grants_user *user)
                           sizeof(*user->roles));
     }
     for (size_t i = 0; i < user->n_tokens && valid; i++) {
-        valid = token_read(json_array_get(tokens, i), &user->tokens[i]);
+        valid = row_token_read(json_array_get(tokens, i), &user->tokens[i]);
     }
     qsort(user->roles, user->n_roles, sizeof(*user->roles), names_compare);
     return valid ? 0 : GRANTS_DAMAGED;
 }
 
-/* Its bounds go to *room, which moves on. */
-static bool grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
+bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
 {
     int space, rights;
     const char *from, *to;
@@ -165,7 +164,7 @@ static int role_read(json_t *json, size_t row_bytes, struct grants_role *role)
     }
     unsigned char *room = (unsigned char *)(role->grants + role->n_grants);
     for (size_t i = 0; i < role->n_grants; i++) {
-        if (!grant_read(json_array_get(grants, i), &room, &role->grants[i])) {
+        if (!row_grant_read(json_array_get(grants, i), &room, &role->grants[i])) {
             return GRANTS_DAMAGED;
         }
     }

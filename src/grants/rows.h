@@ -22,5 +22,8 @@ int row_parse(const char *row, size_t bytes, json_t **ret_json);
 /* NULL: out of memory. */
 json_t *row_grant(const struct grant *grant);
 json_t *row_token(const struct grants_token *token);
+/* False: it is not valid. The bounds of the grant go to *room, which moves on. */
+bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant);
+bool row_token_read(json_t *json, struct grants_token *ret_token);
 
 #endif

@@ -3,9 +3,9 @@
 
 #include "base/clock.h"
 #include "command/signature.h"
-#include "grants/change.h"
 #include "naming/draft.h"
 #include "security/audit_file.h"
+#include "security/grant_json.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -100,8 +100,31 @@ static const char *name_tell(const struct command_op *op, struct audit_event *ev
     return verb == NAMING_REMOVE ? "deregister" : verb == NAMING_REPORT ? "health" : "register";
 }
 
-static const char *op_tell(enum command_type type, const struct command_op *op,
-                           struct grants_subject *subject, struct audit_event *event)
+/* The texts of an event that do not lie in its command. */
+struct made {
+    char raft_id[17];
+    char *members; /* From malloc, or NULL */
+};
+
+static const char *grant_tell(const struct command_op *op, struct made *made,
+                              struct audit_event *event)
+{
+    struct grants_change *change =
+        op->type != COMMAND_OP_REQUEST ? grants_change_decode(op->value, op->value_len) : NULL;
+    if (change == NULL) {
+        return NULL;
+    }
+    json_t *members = grant_json_change(change);
+    made->members = json_dumps(members, JSON_COMPACT);
+    json_decref(members);
+    event->texts[SUBJECT] = text_of(AUDIT_MEMBERS, made->members != NULL ? made->members : "");
+    const enum grants_verb verb = change->verb;
+    free(change);
+    return grants_verb_name(verb);
+}
+
+static const char *op_tell(enum command_type type, const struct command_op *op, struct made *made,
+                           struct audit_event *event)
 {
     switch (type) {
     case COMMAND_WRITE:
@@ -113,12 +136,7 @@ static const char *op_tell(enum command_type type, const struct command_op *op,
     case COMMAND_NAMING:
         return name_tell(op, event);
     case COMMAND_GRANT:
-        if (op->type == COMMAND_OP_REQUEST ||
-            !grants_change_subject(op->value, op->value_len, subject)) {
-            return NULL;
-        }
-        event->texts[SUBJECT] = text_of("name", subject->name);
-        return subject->verb;
+        return grant_tell(op, made, event);
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
         event->lease = command_id_decode(op->key);
@@ -127,9 +145,9 @@ static const char *op_tell(enum command_type type, const struct command_op *op,
         return "compact";
     case COMMAND_MEMBER_SET:
     case COMMAND_MEMBER_REMOVE:
-        snprintf(subject->name, sizeof(subject->name), "%016llx",
+        snprintf(made->raft_id, sizeof(made->raft_id), "%016llx",
                  (unsigned long long)command_id_decode(op->key));
-        event->texts[SUBJECT] = text_of("raft_id", subject->name);
+        event->texts[SUBJECT] = text_of("raft_id", made->raft_id);
         return type == COMMAND_MEMBER_SET ? "member_set" : "member_remove";
     default:
         return NULL;
@@ -161,12 +179,13 @@ void audit_change(struct audit *audit, const struct audit_change *change,
     }
     for (size_t i = 0; i < command.n_ops; i++) {
         struct command_op op;
-        struct grants_subject subject;
+        struct made made = {0};
         command_view_next(&command, &op);
-        event.event = op_tell(command.type, &op, &subject, &event);
+        event.event = op_tell(command.type, &op, &made, &event);
         if (event.event != NULL) {
             audit_file_put(audit->file, &event);
         }
+        free(made.members);
     }
 }
 

@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 static json_t *time_write(uint64_t time_ms)
@@ -22,6 +23,9 @@ static json_t *time_write(uint64_t time_ms)
 /* Bytes that are not UTF-8 get the name NAME_base64, as in the API. */
 static int text_add(json_t *line, const struct audit_text *text)
 {
+    if (strcmp(text->name, AUDIT_MEMBERS) == 0) {
+        return json_object_update_new(line, json_loadb(text->bytes, text->n, JSON_ALLOW_NUL, NULL));
+    }
     json_t *string = json_stringn(text->bytes, text->n);
     if (string != NULL) {
         return json_object_set_new(line, text->name, string);

@@ -5,6 +5,7 @@
 #include "security/audit.h"
 
 #define AUDIT_TEXTS_MAX 4
+#define AUDIT_MEMBERS   "" /* As a name: the text is a JSON object, whose members go into the line */
 
 struct audit_text {
     const char *name; /* Constant; NULL: there are no more */

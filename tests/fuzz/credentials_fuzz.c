@@ -3,6 +3,7 @@
  * administrator. */
 #include "grants/change.h"
 #include "http/gate.h"
+#include "security/grant_json.h"
 #include "security/token.h"
 
 #include <assert.h>
@@ -44,9 +45,12 @@ static void field_read(const struct grants *grants, h2o_iovec_t value)
 
 static void change_apply(const struct grants *grants, const char *text, size_t n)
 {
-    struct grants_subject subject;
     struct grants *after;
-    const bool has_subject = grants_change_subject(text, n, &subject);
+    struct grants_change *change = grants_change_decode(text, n);
+    if (change != NULL) {
+        json_decref(grant_json_change(change));
+    }
+    free(change);
     if (grants_change_apply(grants, text, n, &after) != GRANTS_ACCEPTED) {
         return;
     }
@@ -54,7 +58,7 @@ static void change_apply(const struct grants *grants, const char *text, size_t n
     for (size_t i = 0; i < after->users.n; i++) {
         has_admin = has_admin || grants_is_admin(after, grants_user_at(after, i));
     }
-    assert(has_subject && (has_admin || !after->enabled));
+    assert(has_admin || !after->enabled);
     grants_release(after);
 }
 

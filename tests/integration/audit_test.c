@@ -86,7 +86,12 @@ static void a_follower_writes_each_change_once_and_no_secret(void **state)
         401);
     WAIT_UNTIL(lines_like("{'event':'wrong_password','from':'127.0.0.1'}") == 1);
     assert_int_equal(lines_like("{'event':'unauthenticated','from':'127.0.0.9'}"), 1);
-    assert_int_equal(lines_like("{'event':'user_set','name':'ann','user':'root'}"), 1);
+    assert_int_equal(lines_like("{'event':'user_set','name':'ann','password':true,'user':'root'}"),
+                     1);
+    assert_int_equal(lines_like("{'event':'user_grant','name':'web','roles':['web']}"), 1);
+    assert_int_equal(
+        lines_like("{'event':'role_set','name':'web','grants':[{'prefix':'a','allow':['write']}]}"),
+        1);
     assert_int_equal(
         lines_like("{'event':'put','key_base64':'Yf8=','user':'web','from':'127.0.0.9'}"), 1);
 

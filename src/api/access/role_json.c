@@ -1,8 +1,8 @@
-/* See role_json.h. Each grant is a range. An answer names it as a key or a prefix if it is one, so that it
- * can be sent back as it came. */
+/* See role_json.h. */
 #include "api/access/role_json.h"
 
 #include "http/base64.h"
+#include "security/grant_json.h"
 
 #include <stdio.h>
 
@@ -11,87 +11,14 @@
     "allow, prefix, key, from, to, service, service_prefix, prefix_base64, key_base64, "           \
     "from_base64, to_base64"
 
-enum form { ONE, PREFIX, RANGE };
-
-static const struct {
-    const char *member;
-    enum grant_space space;
-    enum form form;
-} forms[] = {
-    {"key", GRANT_KEYS, ONE},
-    {"prefix", GRANT_KEYS, PREFIX},
-    {"from", GRANT_KEYS, RANGE},
-    {"service", GRANT_SERVICES, ONE},
-    {"service_prefix", GRANT_SERVICES, PREFIX},
-};
-#define FORMS_N (sizeof(forms) / sizeof(forms[0]))
-
 /* ---- Writing ---- */
-
-static json_t *rights_write(unsigned rights)
-{
-    json_t *list = json_array();
-    for (; rights != 0; rights &= rights - 1) {
-        json_array_append_new(list, json_string(right_name(rights)));
-    }
-    return list;
-}
-
-static int bytes_write(json_t *object, const char *member, const unsigned char *bytes, size_t n)
-{
-    json_t *text = json_stringn((const char *)bytes, n);
-    if (text != NULL) {
-        return json_object_set_new(object, member, text);
-    }
-    char name[32], encoded[GRANTS_BOUND_BYTES_MAX * 4 / 3 + 8];
-    snprintf(name, sizeof(name), "%s_base64", member);
-    return json_object_set_new(object, name,
-                               json_stringn(encoded, h2o_base64_encode(encoded, bytes, n, 0)));
-}
-
-static enum form form_of(const struct grant *grant)
-{
-    unsigned char end[GRANTS_BOUND_BYTES_MAX];
-    const size_t end_len = grants_prefix_end(grant->from, grant->from_len, end);
-    if (grants_compare(end, end_len, grant->to, grant->to_len) == 0) {
-        return PREFIX;
-    }
-    return grant->to_len == grant->from_len + 1 && grant->to[grant->from_len] == '\0' &&
-                   memcmp(grant->to, grant->from, grant->from_len) == 0
-               ? ONE
-               : RANGE;
-}
-
-static json_t *grant_write(const struct grant *grant)
-{
-    const enum form form = form_of(grant);
-    const char *member = "from";
-    for (size_t i = 0; i < FORMS_N; i++) {
-        member = forms[i].space == grant->space && forms[i].form == form ? forms[i].member : member;
-    }
-    json_t *object = json_object();
-    if (bytes_write(object, member, grant->from, grant->from_len) != 0 ||
-        (form == RANGE && grant->to_len > 0 &&
-         bytes_write(object, "to", grant->to, grant->to_len) != 0) ||
-        json_object_set_new(object, "allow", rights_write(grant->rights)) != 0) {
-        json_decref(object);
-        return NULL;
-    }
-    return object;
-}
 
 json_t *role_json_write(const struct grants_role *role)
 {
-    json_t *grants = json_array();
-    for (size_t i = 0; i < role->n_grants; i++) {
-        if (json_array_append_new(grants, grant_write(&role->grants[i])) != 0) {
-            json_decref(grants);
-            return NULL;
-        }
-    }
     const bool is_root = strcmp(role->item.name, GRANTS_ROOT) == 0;
     return json_pack("{ss so so}", "name", role->item.name, "allow",
-                     rights_write(is_root ? RIGHT_ADMIN : role->rights), "grants", grants);
+                     grant_json_rights(is_root ? RIGHT_ADMIN : role->rights), "grants",
+                     grant_json_list(role->grants, role->n_grants));
 }
 
 /* ---- Reading ---- */
@@ -146,9 +73,9 @@ static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct
     h2o_iovec_t from = {0}, to;
     size_t chosen = 0, n = 0;
     bool valid = bytes_read(pool, object, "to", GRANTS_BOUND_BYTES_MAX, &to);
-    for (size_t i = 0; i < FORMS_N && valid; i++) {
+    for (size_t i = 0; i < GRANT_FORMS_N && valid; i++) {
         h2o_iovec_t bytes;
-        valid = bytes_read(pool, object, forms[i].member, NAME_BYTES_MAX, &bytes);
+        valid = bytes_read(pool, object, grant_forms[i].member, NAME_BYTES_MAX, &bytes);
         if (bytes.base != NULL) {
             from = bytes;
             chosen = i;
@@ -158,20 +85,21 @@ static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct
     if (!valid) {
         return "has a name that is no text of at most 511 bytes";
     }
-    const enum form form = forms[chosen].form;
-    if (n != 1 || (to.base != NULL && form != RANGE) || (form == ONE && from.len == 0)) {
+    const enum grant_extent extent = grant_forms[chosen].extent;
+    if (n != 1 || (to.base != NULL && extent != GRANT_RANGE) ||
+        (extent == GRANT_ONE && from.len == 0)) {
         return "needs one of prefix, key, from (with or without to), service and service_prefix";
     }
-    if (forms[chosen].space == GRANT_SERVICES) {
+    if (grant_forms[chosen].space == GRANT_SERVICES) {
         h2o_strtolower(from.base, from.len); /* Their names are equal whatever the case */
     }
-    if (form == ONE) {
+    if (extent == GRANT_ONE) {
         to = h2o_iovec_init(from.base, from.len + 1);
-    } else if (form == PREFIX) {
+    } else if (extent == GRANT_PREFIX) {
         to.base = h2o_mem_alloc_pool(pool, from.len + 1);
         to.len = grants_prefix_end(from.base, from.len, (unsigned char *)to.base);
     }
-    *grant = (struct grant){.space = forms[chosen].space,
+    *grant = (struct grant){.space = grant_forms[chosen].space,
                             .from = (unsigned char *)from.base,
                             .from_len = from.len,
                             .to = (unsigned char *)to.base,
