@@ -150,6 +150,11 @@ static const char *unknown_text(const struct grants *grants, const struct client
     if (identity->kind != IDENTITY_NONE) {
         return "the user, password or token is wrong, or no longer valid";
     }
+    if (!grants->enabled && grants->users.n > 0) {
+        return "this needs a client certificate, a token, or a user and password. While rights are "
+               "not "
+               "checked for everybody, only the node's own machine does without them";
+    }
     return grants->enabled ? "this needs a client certificate, a token, or a user and password; "
                              "curl sends them after a redirect only with --location-trusted"
                            : "this cluster has no administrator yet. Add one on a node's own "

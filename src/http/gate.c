@@ -4,6 +4,7 @@
 #include "http/api.h"
 #include "http/base64.h"
 #include "http/passwords.h"
+#include "http/respond.h"
 #include "security/audit.h"
 
 #include <string.h>
@@ -54,6 +55,16 @@ enum verdict gate_check(struct loop *loop, const struct caller *caller,
                       method.len, what.base, what.len);
     }
     return verdict;
+}
+
+bool gate_is_shut(struct loop *loop, const struct route_right *row)
+{
+    if (row->rights == RIGHTS_PUBLIC || row->rights == RIGHT_MONITOR ||
+        !loop_grants(loop)->enabled) {
+        return false;
+    }
+    loop_view_renew(loop);
+    return loop->view.is_removed;
 }
 
 /* ---- Credentials ---- */
@@ -116,6 +127,13 @@ static struct connection *connection_of(const h2o_req_t *req)
 
 static void route(h2o_req_t *req, struct loop *loop, const struct route_right *row)
 {
+    if (gate_is_shut(loop, row)) {
+        respond_unavailable(
+            req, loop, "no_leader",
+            "this node was removed from the cluster, and no longer knows who may do what",
+            OUTCOME_NOT_APPLIED);
+        return;
+    }
     const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));
     const enum verdict verdict = gate_check(loop, caller_of(req), row, req->method, path);
     if (verdict == VERDICT_ALLOWED) {

@@ -46,6 +46,8 @@ const struct route_right *gate_row(const struct route_rights *rights, h2o_iovec_
  * audit trail as `what`. For gRPC, too. */
 enum verdict gate_check(struct loop *loop, const struct caller *caller,
                         const struct route_right *row, h2o_iovec_t method, h2o_iovec_t what);
+/* A node that was removed never learns of rights that end. So it only lets itself be monitored. */
+bool gate_is_shut(struct loop *loop, const struct route_right *row);
 
 /* Hands the request to its API, now or later, or refuses it. */
 void gate_pass(h2o_req_t *req, struct loop *loop);

@@ -59,6 +59,7 @@ void loop_view_renew(struct loop *loop)
     loop->view.known = true;
     loop->view.version = status.version;
     loop->view.role = status.role;
+    loop->view.is_removed = replica_is_held_up(&status, REPLICA_OBSTACLE_REMOVED);
     loop->view.leader_len = (size_t)snprintf(loop->view.leader, sizeof(loop->view.leader), "%s",
                                              status.leader_http_address);
     loop->view.term_len =

@@ -134,6 +134,7 @@ struct loop {
         char term[24];
         size_t term_len;
         enum replica_role role;
+        bool is_removed; /* This node is no member any more */
     } view;
     struct { /* For stale reads; renewed every few milliseconds */
         uint64_t renewed_ms;

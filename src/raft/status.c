@@ -180,6 +180,7 @@ void status_publish(struct replica *replica)
     pthread_mutex_lock(&status->mutex);
     bool changed = latest.role != status->published.role || latest.term != status->published.term ||
                    latest.leader_id != status->published.leader_id ||
+                   latest.removed != status->published.removed ||
                    strcmp(latest.leader_http_address, status->published.leader_http_address) != 0;
     status->published = latest;
     status->published_ms = replica_now_ms(replica);

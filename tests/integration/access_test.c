@@ -3,6 +3,7 @@
 #include "lib/rights.h"
 #include "lib/test.h"
 #include "lib/wait.h"
+#include "lib/whole_file.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -163,6 +164,27 @@ static void a_member_that_misses_a_change_is_named(void **state)
     cluster_stop(cluster);
 }
 
+static void a_removed_node_serves_nobody_by_old_rights(void **state)
+{
+    cluster_begin(3, NULL);
+    const char *token = rights_user(&rights, "app", READER);
+    char path[256], flag[300]; /* It has to ask the others what has become of it */
+    snprintf(path, sizeof(path), "%s/token", cluster_folder(cluster));
+    snprintf(flag, sizeof(flag), "--join-token-file=%s", path);
+    whole_file_write_text(path, rights.root);
+    cluster_node_stop(cluster, 2);
+    cluster_node_flag(cluster, 2, flag);
+    cluster_node_run(cluster, 2);
+    assert_int_equal(stale_read(token, 2), 200);
+    rights_do(&rights, "DELETE", "/members/n2", NULL);
+    rights_do(&rights, "DELETE", "/users/app", NULL);
+    WAIT_UNTIL(stale_read(token, 2) == 503);
+    expect_by(rights.root,
+              (struct http_request){.address = cluster_address(cluster, 2), .path = "/status"}, 200,
+              "n2");
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +193,7 @@ int main(void)
         cmocka_unit_test_teardown(an_acknowledged_change_holds_on_every_node_also_after_a_kill,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_member_that_misses_a_change_is_named, cluster_teardown),
+        cmocka_unit_test_teardown(a_removed_node_serves_nobody_by_old_rights, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,6 +63,10 @@ static void admit(struct grpc_call *call)
         grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method");
         return;
     }
+    if (gate_is_shut(call->loop, row)) {
+        rpc_fail(call, ETCD_NO_LEADER);
+        return;
+    }
     const enum verdict verdict = gate_check(call->loop, &call->caller, row, post, path);
     if (verdict != VERDICT_ALLOWED) {
         rpc_fail(call, permit_error(call->loop, &call->caller, verdict));
