@@ -346,7 +346,7 @@ static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64
  * node. Or a copy of the node was started while the node was out of reach, and has taken its place.
  * If the copy has ended, this node takes its place back.
  */
-static enum outcome place_check(struct joiner *joiner)
+static enum outcome place_check(struct joiner *joiner, bool is_outdated)
 {
     const struct joiner_options *options = &joiner->options;
     char endpoints[8192];
@@ -363,7 +363,7 @@ static enum outcome place_check(struct joiner *joiner)
     }
     if (copy_runs(joiner, standing.address)) {
         options->copy_found(options->context, standing.address);
-    } else if (strcmp(standing.address, options->node.http_address) != 0 &&
+    } else if ((is_outdated || strcmp(standing.address, options->node.http_address) != 0) &&
                client_point(joiner, standing.leader)) {
         joining_request(joiner);
     }
@@ -378,11 +378,10 @@ static void membership_watch(struct joiner *joiner)
         lonely = options->is_led(options->context) ? 0 : lonely + 1;
         if (lonely == 0) {
             joiner->missed = 0;
-            if (joiner->client != NULL && options->is_outdated != NULL &&
-                options->is_outdated(options->context)) {
-                (void)member_try(joiner);
+            if (options->is_outdated != NULL && options->is_outdated(options->context)) {
+                (void)place_check(joiner, true);
             }
-        } else if (lonely >= LONELY_MOST && place_check(joiner) == OUTCOME_OUT) {
+        } else if (lonely >= LONELY_MOST && place_check(joiner, false) == OUTCOME_OUT) {
             attempt_conclude(joiner, OUTCOME_OUT, 0); /* Someone may still add it again */
         }
     }

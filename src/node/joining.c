@@ -106,15 +106,19 @@ static bool is_registered(void *context)
     return status.registered;
 }
 
-/* A leader of version 0.1.0 has left out the address for gRPC. */
+/* A leader of version 0.1.0 leaves out the address for gRPC. And a node that was stopped right after it joined
+ * starts without knowing whom to tell its new addresses. */
 static bool is_outdated(void *context)
 {
     const struct joining *joining = context;
     struct replica_status status;
     replica_status(joining->replica, &status);
     for (size_t i = 0; i < status.n_members && !status.registered; i++) {
-        if (status.members[i].raft_id == replica_raft_id(joining->replica)) {
-            return strcmp(status.members[i].etcd_address, joining->etcd_address) != 0;
+        const struct replica_member *member = &status.members[i];
+        if (member->raft_id == replica_raft_id(joining->replica)) {
+            return strcmp(member->etcd_address, joining->etcd_address) != 0 ||
+                   strcmp(member->http_address, joining->http_address) != 0 ||
+                   strcmp(member->raft_address, joining->raft_address) != 0;
         }
     }
     return false;
@@ -182,6 +186,8 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
 {
     const struct config *config = joining->config;
     joining->replica = replica;
+    joining->http_address = http_address;
+    joining->raft_address = raft_address;
     joining->etcd_address = etcd_address;
     struct replica_status status;
     replica_status(replica, &status);

@@ -108,6 +108,37 @@ static void members_with_new_addresses_find_each_other_by_join(void **state)
     cluster_stop(cluster);
 }
 
+static bool leader_lists(struct cluster *cluster, const char *text)
+{
+    struct http_answer answer;
+    http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = "/members"},
+             &answer);
+    const bool lists = answer.status == 200 && strstr(answer.body, text) != NULL;
+    http_free(&answer);
+    return lists;
+}
+
+/* It has stored no members yet, and has no setting that names any. */
+static void a_node_that_has_just_joined_tells_its_new_address(void **state)
+{
+    struct cluster *cluster = cluster_start(2, flags);
+    struct cluster *late =
+        cluster_new(1, (const char *const[]){"--node-id=late", "--flush-interval=10m", NULL});
+    setenv("TIERKV_JOIN", cluster_address(cluster, 0), 1);
+    cluster_node_run(late, 0);
+    unsetenv("TIERKV_JOIN");
+    cluster_node_kill(late, 0);
+
+    char address[32], flag[64];
+    snprintf(address, sizeof(address), "127.0.0.1:%u", port_free());
+    snprintf(flag, sizeof(flag), "--raft-listen=%s", address);
+    cluster_node_flag(late, 0, flag);
+    cluster_node_start(late, 0);
+    WAIT_UNTIL(leader_lists(cluster, address));
+    cluster_stop(late);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -116,6 +147,8 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(nodes_that_all_wait_to_be_taken_in_say_so, cluster_teardown),
         cmocka_unit_test_teardown(members_with_new_addresses_find_each_other_by_join,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_node_that_has_just_joined_tells_its_new_address,
                                   cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
