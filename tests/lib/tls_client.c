@@ -5,6 +5,7 @@
 #include "lib/test.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <openssl/err.h>
 #include <poll.h>
 #include <pthread.h>
@@ -32,6 +33,17 @@ static int socket_bound(const char *host)
     return fd;
 }
 
+/* A read with a timeout is interrupted when a ring of io_uring ends that this thread has used. */
+static long read_again(BIO *socket, int step, const char *bytes, size_t n, int number, long other,
+                       int result, size_t *ret_n)
+{
+    (void)number;
+    (void)other;
+    const bool is_interrupted =
+        step == (BIO_CB_READ | BIO_CB_RETURN) && result < 0 && errno == EINTR;
+    return is_interrupted ? BIO_read_ex(socket, (void *)(uintptr_t)bytes, n, ret_n) : result;
+}
+
 SSL *tls_client_new(struct tls_client_options options)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -55,6 +67,7 @@ SSL *tls_client_new(struct tls_client_options options)
     }
     assert_int_equal(connect(fd, (const struct sockaddr *)&server, sizeof(server)), 0);
     SSL_set_fd(client, fd);
+    BIO_set_callback_ex(SSL_get_rbio(client), read_again);
     return client;
 }
 

@@ -166,6 +166,7 @@ static void an_observer_gets_a_vote_and_loses_it(void **state)
         assert_int_equal(role_set(fixture, REPLICA_DEMOTE, observer->name, &change), 0);
         expect_members(wait_for_leader(fixture), 3, 1);
     }
+    WAIT_UNTIL(status_of(observer).role == REPLICA_OBSERVER); /* The leader knows it first */
     expect_observer(observer);
     assert_int_equal(remove_member(fixture, observer->name, false, NULL), 0);
     expect_voters(wait_for_leader(fixture), 3);
