@@ -143,7 +143,7 @@ static int directory_open(struct node *node)
     const struct config *config = &node->config;
     char error_text[ERROR_TEXT_BYTES] = "";
     if (protection_open(&node->protection, config, error_text, sizeof(error_text)) != 0) {
-        return fail_start("the node is not protected", error_text);
+        return fail_start("security not set up", error_text);
     }
     if (*config->restore != '\0' && !node->restored &&
         restore_run(config->restore, config->data_dir, config->cold_dir, error_text,

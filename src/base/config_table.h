@@ -35,7 +35,7 @@
       "Directory of the cold tier; if empty, DATA_DIR/cold.",                                      \
       "Set it to use a large, slow disk for values that are rarely read.")                         \
     X(text, node_id, "", 0, 64, BASICS, MAIN,                                                      \
-      "Name of this node; if empty, the name stored in DATA_DIR, else node1.",                     \
+      "Name of this node; if empty, that in DATA_DIR, else that in its certificate, else node1.",  \
       "Give each node of a cluster its own name.")                                                 \
     X(text, http_listen, "127.0.0.1:8091", 1, 255, NETWORK, MAIN,                                  \
       "HOST:PORT where clients connect; port 0 picks a free port.",                                \

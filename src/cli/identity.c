@@ -45,7 +45,8 @@ static int password_complete(struct cli *cli, bool may_ask)
     struct tierkv_security *security = &cli->security;
     if (strchr(security->user, ':') != NULL) {
         return cli_usage_error("--user is only the name, without a colon; the password belongs "
-                               "into TIERKV_PASSWORD or a --password-file",
+                               "into TIERKV_PASSWORD or a --password-file. A user whose name has a "
+                               "colon needs a token or a certificate",
                                "");
     }
     const char *file = cli->password_file;
@@ -71,6 +72,10 @@ int identity_read(struct cli *cli, bool may_ask)
     if ((security->token != NULL) + (cli->token_file != NULL) + (security->user != NULL) > 1) {
         return cli_usage_error("give only one of --token, --token-file and --user", "");
     }
+    if (security->token != NULL && *security->token == '\0') {
+        return cli_usage_error("--token is empty",
+                               ""); /* Or a certificate would count in its place */
+    }
     files_complete(security);
     names_complete(cli);
     if (security->key != NULL && security->certificate == NULL) {
@@ -80,12 +85,18 @@ int identity_read(struct cli *cli, bool may_ask)
         return password_complete(cli, may_ask);
     }
     if (cli->password_file != NULL) {
-        return cli_usage_error("--password-file needs --user", "");
+        return cli_usage_error(
+            "--password-file is the password of a --user; a new password comes by --password-stdin",
+            "");
     }
     if (cli->token_file != NULL) {
         const int code = secret_read(cli->token_file, &cli->secret);
         if (code != CLI_OK) {
             return code;
+        }
+        for (size_t n = strlen(cli->secret); n > 1 && strchr(" \t", cli->secret[n - 1]) != NULL;
+             n--) {
+            cli->secret[n - 1] = '\0';
         }
         security->token = cli->secret;
     }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define SECRET_BYTES_MAX 4096
+#define BOM              "\xef\xbb\xbf"
 #define TERMINAL         "/dev/tty"
 
 void secret_free(char *secret)
@@ -33,12 +34,16 @@ static int line_read(int fd, const char *source, char **ret_secret)
     }
     const bool too_long = n == sizeof(line);
     n -= n > 0 && line[n - 1] == '\r';
+    const bool is_wide =
+        n >= 2 && (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0);
+    const size_t mark = n >= strlen(BOM) && memcmp(line, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0;
     const char *fault = got < 0                         ? strerror(errno)
                         : too_long                      ? "the line is too long for a secret"
-                        : n == 0                        ? "the line is empty"
+                        : is_wide                       ? "it is UTF-16: save it as UTF-8"
+                        : n == mark                     ? "the line is empty"
                         : memchr(line, '\0', n) != NULL ? "the line has a zero byte"
                                                         : NULL;
-    char *secret = fault == NULL ? strndup(line, n) : NULL;
+    char *secret = fault == NULL ? strndup(line + mark, n - mark) : NULL;
     explicit_bzero(line, sizeof(line));
     if (fault != NULL) {
         fprintf(stderr, "tierkv: %s: %s\n", source, fault);

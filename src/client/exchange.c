@@ -408,7 +408,9 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
     answer.failure = curl_code_translate(code, &reception);
     answer.cause = answer.failure == EXCHANGE_NO_MEMORY ? "out of memory"
                    : reception.too_long                 ? "the answer is too long"
-                                                        : curl_easy_strerror(code);
+                   : code == CURLE_UNSUPPORTED_PROTOCOL
+                       ? "the answer is not HTTP: is this a node's address for clients?"
+                       : curl_easy_strerror(code);
     if (is_tls && answer.failure == EXCHANGE_BROKEN) {
         handshake_blame(exchange, code, &reception, &answer);
     }

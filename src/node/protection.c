@@ -33,9 +33,9 @@ static void sides_read(const struct config *config, struct tls_side_options ret_
 {
     const bool has_own = *config->peer_certificate != '\0';
     struct tls_side_options *peers = &ret_sides[TLS_PEERS];
-    ret_sides[TLS_CLIENTS] =
-        (struct tls_side_options){mode_of(config->tls_clients, config->tls_certificate),
-                                  config->tls_certificate, config->tls_key, config->tls_authority};
+    ret_sides[TLS_CLIENTS] = (struct tls_side_options){
+        mode_of(config->tls_clients, config->tls_certificate), config->tls_certificate,
+        config->tls_key, config->tls_authority, NULL};
     *peers = (struct tls_side_options){
         .certificate = has_own ? config->peer_certificate : config->tls_certificate,
         .key = has_own ? config->peer_key : config->tls_key,
@@ -110,19 +110,22 @@ static int exposure_check(struct protection *protection, const struct config *co
         return 0;
     }
     protection->was_open = was_released_open(config);
+    const char *advice = *config->tls_certificate == '\0' ? ADVICE
+                         : port.side == TLS_PEERS         ? "Set tls-peers to required"
+                                                          : "Set tls-clients to required";
     if (!config->insecure && !protection->was_open) {
         snprintf(error_text, error_text_size,
-                 "%s %s is open to other machines, and TLS is not required there. " ADVICE
+                 "%s %s is open to other machines, and TLS is not required there. %s"
                  ". In a network where everybody may read and change everything, --insecure "
                  "starts the node as it is",
-                 port.setting, port.listen);
+                 port.setting, port.listen, advice);
         return -1;
     }
     protection->trusts_all = true;
     log_warning("this node is open to other machines without TLS",
                 LOG_TEXT("setting", port.setting), LOG_TEXT("address", port.listen),
                 LOG_TEXT("allowed_by", config->insecure ? "insecure" : "an earlier release"),
-                LOG_TEXT("advice", ADVICE ". docs/security.md tells how to do so without a pause"));
+                LOG_TEXT("advice", advice), LOG_TEXT("without_a_pause", "docs/security.md"));
     return 0;
 }
 
@@ -145,6 +148,11 @@ int protection_open(struct protection *protection, const struct config *config, 
 {
     struct tls_side_options sides[TLS_SIDES];
     sides_read(config, sides);
+    struct address told;
+    if (address_parse(*config->http_address != '\0' ? config->http_address : config->http_listen,
+                      &told)) {
+        sides[TLS_CLIENTS].host = told.host;
+    }
     if (exposure_check(protection, config, error_text, error_text_size) != 0 ||
         tls_open(sides, &protection->tls, error_text, error_text_size) != 0) {
         return -1;

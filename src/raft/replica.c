@@ -306,12 +306,17 @@ static int certificate_check(struct tls *tls, const char *name, char *error_text
 static int own_identity_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct replica_options *options = &replica->options;
-    const char *name = *options->name != '\0' ? options->name : IDENTITY_NAME_DEFAULT;
-    if (access(options->identity_path, F_OK) != 0 && identity_name_valid(name) &&
+    const bool is_new = access(options->identity_path, F_OK) != 0;
+    char certified[TLS_NAME_BYTES];
+    const char *given = is_new && *options->name == '\0' && tls_node_name(options->tls, certified)
+                            ? certified
+                            : options->name;
+    const char *name = *given != '\0' ? given : IDENTITY_NAME_DEFAULT;
+    if (is_new && identity_name_valid(name) &&
         certificate_check(options->tls, name, error_text, error_text_size) != 0) {
         return -1;
     }
-    if (identity_open(options->identity_path, options->name, &replica->identity, error_text,
+    if (identity_open(options->identity_path, given, &replica->identity, error_text,
                       error_text_size) != 0) {
         return -1;
     }

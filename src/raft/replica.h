@@ -359,7 +359,7 @@ struct replica_options {
     const char *directory;        /* DIR/log; made if it is missing */
     const char *former_directory; /* With the log of release 0.1; NULL or missing: there is none */
     const char *identity_path;    /* DIR/node */
-    const char *name; /* Empty: the name stored at identity_path, or "node1" if there is none */
+    const char *name; /* Empty: that at identity_path, or else the certificate's, or "node1" */
     const char *raft_address; /* The address that peers use */
     const char *raft_listen;  /* host:port to bind */
     const char *http_address; /* The address that clients use */

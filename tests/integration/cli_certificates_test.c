@@ -107,6 +107,7 @@ static void lifetimes_begin_early_and_end_with_the_authority(void **state)
     assert_true(holds("certificates/ann.pem", NULL, day_s));
     assert_false(holds("certificates/ann.pem", NULL, 3 * day_s));
     MAKE(0, "short/ca.pem", "init", "--folder", "short/", "--days", "1");
+    MAKE(0, "team_ci_a_b.pem", "client", "team/ci:a b");
     MAKE(0, "short/bob.pem", "client", "bob", "--folder", "short");
     X509 *authority = certificate_read("short/ca.pem"), *client = certificate_read("short/bob.pem");
     assert_int_equal(ASN1_TIME_compare(X509_get0_notAfter(authority), X509_get0_notAfter(client)),

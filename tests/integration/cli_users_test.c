@@ -77,6 +77,7 @@ static void mistakes_are_explained(void **state)
     RUN(6, "the line is empty", "user", "add", "ann", "--password-stdin");
     RUN(2, "TIERKV_PASSWORD", "-u", "ann", "get", "a");
     RUN(2, "without a colon", "-u", "ann:secret", "get", "a");
+    RUN(2, "--token is empty", "--token", "", "get", "a");
     RUN(2, "only one of", "-u", "ann", "--token", "t", "get", "a");
     RUN(2, "--certificate", "--key", "a.key", "get", "a");
     RUN(6, "absent: No such file", "--token-file", "absent", "get", "a");
@@ -171,7 +172,7 @@ static void users_change_their_own_password(void **state)
     RUN_WITH("the first one\n", 0, "", "user", "add", "bob", "--role", "app", "--password-stdin");
     RUN_WITH("the first one\nthe second one\n", 0, "", "-u", "bob", "--password-file", "-", "user",
              "password", "--password-stdin");
-    whole_file_write_text("password", "the second one\r\n");
+    whole_file_write_text("password", "\xef\xbb\xbfthe second one\r\n");
     RUN(0, "1", "-u", "bob", "--password-file", "password", "get", "app/a");
     RUN(0, "", "user", "password", "bob", "--no-password");
     RUN(0, "password  no", "user", "show", "bob");

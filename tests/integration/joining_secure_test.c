@@ -21,7 +21,7 @@ static void certificate_give(struct cluster *cluster, size_t node, const char *f
                              const char *name)
 {
     const struct certificate_files files = certificates_node(folder, name);
-    flag_set(cluster, node, "node-id", name);
+    flag_set(cluster, node, "node-id", ""); /* The certificate names the node */
     flag_set(cluster, node, "tls-certificate", files.certificate);
     flag_set(cluster, node, "tls-key", files.key);
     flag_set(cluster, node, "tls-authority", certificates_files(folder, "ca").certificate);

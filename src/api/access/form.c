@@ -1,6 +1,7 @@
 /* See form.h. No message repeats a value of the body, which may be a password. */
 #include "api/access/form.h"
 
+#include "http/body_fault.h"
 #include "security/password.h"
 
 #include <stdarg.h>
@@ -99,6 +100,13 @@ json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members)
     *body = text.len == 0
                 ? json_object()
                 : json_loadb(text.base, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    struct body_error form;
+    if (*body == NULL && (memchr(text.base, '\0', text.len < 2 ? text.len : 2) != NULL ||
+                          (unsigned char)text.base[0] >= 0xfe)) {
+        body_fault_tell_form(text.base, text.len, &form);
+        form_refuse(req, loop, "%s", form.message);
+        return NULL;
+    }
     if (*body == NULL) {
         const char *near = strstr(error.text, " near ");
         form_refuse(req, loop, "the body is no JSON object: %.*s at line %d, column %d",

@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define BOM "\xef\xbb\xbf"
+
 #define NAME_BYTES 40
 
 void json_fault(struct json_reader *reader, const char *format, ...)
@@ -47,7 +49,8 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
     if (blanks(text, n) == n) {
         return json_object();
     }
-    body = json_loadb(text, n, JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY, &error);
+    const size_t mark = n >= strlen(BOM) && memcmp(text, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0;
+    body = json_loadb(text + mark, n - mark, JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY, &error);
     if (body == NULL) {
         const char *quote = strstr(error.text, " near '"); /* It may be a password */
         json_fault(reader, "invalid JSON at byte %d: %.*s", error.position,
@@ -55,7 +58,7 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
                    error.text);
         return NULL;
     }
-    *ret_used = (size_t)error.position;
+    *ret_used = mark + (size_t)error.position;
     *ret_used += blanks(text + *ret_used, n - *ret_used);
     if (json_is_null(body)) {
         return json_object();

@@ -24,6 +24,8 @@ struct job {
     struct key_pair made, authority;
     struct key_pair former; /* Only its certificate, if one is renewed */
     char authority_name[NAME_BYTES_MAX];
+    char file_name[NAME_BYTES_MAX +
+                   1]; /* The holder's name, with _ for each byte that is not plain */
 };
 
 /* ---- Names ---- */
@@ -43,19 +45,24 @@ static bool host_text(const GENERAL_NAME *host, char ret_text[HOST_BYTES])
                                             ASN1_STRING_get0_data(value), ret_text, HOST_BYTES);
 }
 
+/* Names of files, and words for a shell, have only such bytes. */
+static bool is_plain(enum issue_kind kind, unsigned char byte)
+{
+    return isalnum(byte) || strchr(kind == ISSUE_NODE ? "._-" : "._-@+", byte) != NULL ||
+           (kind == ISSUE_CLIENT && byte > 127);
+}
+
 static int name_check(enum issue_kind kind, const char *name)
 {
-    const char *signs = kind == ISSUE_NODE ? "._-" : "._-@+";
     bool good = *name != '\0' && *name != '.' && strlen(name) <= NAME_BYTES_MAX;
     for (const unsigned char *at = (const unsigned char *)name; *at != '\0'; at++) {
-        good = good &&
-               (isalnum(*at) || strchr(signs, *at) != NULL || (kind == ISSUE_CLIENT && *at > 127));
+        good = good && (kind == ISSUE_NODE ? is_plain(kind, *at) : !iscntrl(*at));
     }
     if (!good) {
-        fprintf(stderr,
-                "tierkv: NAME has up to %d letters, digits and signs of \"%s\", and no dot at its "
-                "beginning\n",
-                NAME_BYTES_MAX, signs);
+        fprintf(stderr, "tierkv: NAME has up to %d %s, and no dot at its beginning\n",
+                NAME_BYTES_MAX,
+                kind == ISSUE_NODE ? "letters, digits and signs of \"._-\""
+                                   : "bytes without control characters");
         return CLI_USAGE;
     }
     if (strcasecmp(name, AUTHORITY_FILES) == 0) {
@@ -223,7 +230,7 @@ static int result_print(const struct job *job)
         if (strcmp(job->order.name, "root") != 0 && job->former.certificate == NULL) {
             printf("An administrator gives it rights with:\n"
                    "  tierkv user add %s --no-password --role ROLE\n",
-                   job->order.name);
+                   strcmp(job->order.name, job->file_name) == 0 ? job->order.name : "NAME");
         }
     }
     return cli_print_finish();
@@ -263,7 +270,11 @@ static int authority_make(struct job *job)
 static int holder_make(struct job *job, char **hosts, int n)
 {
     int code = name_check(job->order.kind, job->order.name);
-    code = code == CLI_OK ? pair_paths_make(job->cli->folder, job->order.name, &job->paths) : code;
+    for (size_t i = 0; code == CLI_OK && job->order.name[i] != '\0'; i++) {
+        const char byte = job->order.name[i];
+        job->file_name[i] = (char)(is_plain(job->order.kind, (unsigned char)byte) ? byte : '_');
+    }
+    code = code == CLI_OK ? pair_paths_make(job->cli->folder, job->file_name, &job->paths) : code;
     code = code == CLI_OK ? authority_read(job) : code;
     code = code == CLI_OK ? former_read(job) : code;
     code = code == CLI_OK && job->order.kind == ISSUE_NODE ? hosts_collect(job, hosts, n) : code;

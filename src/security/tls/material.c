@@ -2,6 +2,7 @@
 #include "security/tls/material.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "security/tls/expiry.h"
 #include "security/tls/names.h"
 
@@ -144,9 +145,32 @@ static int same_node_check(const char *path, const X509 *certificate, const X509
                            before.names[0]);
 }
 
-static int own_read(const struct tls_side_options *options, enum tls_side which,
-                    const X509 *previous, struct side_material *side, int64_t now_s,
-                    struct tls_problem *problem)
+static bool names_host(X509 *certificate, const char *host)
+{
+    return X509_check_ip_asc(certificate, host, 0) == 1 ||
+           X509_check_host(certificate, host, 0, 0, NULL) == 1;
+}
+
+/* A proxy may stand in front of the node. So only a renewal that would lock out the clients is refused. */
+static int host_check(const struct tls_side_options *options, X509 *certificate, X509 *previous,
+                      struct tls_problem *problem)
+{
+    if (*options->host == '\0' || names_host(certificate, options->host)) {
+        return 0;
+    }
+    if (previous != NULL && names_host(previous, options->host)) {
+        return tls_problem_set(problem, options->certificate,
+                               "the certificate lacks the host %s of http-address", options->host);
+    }
+    log_warning("the certificate lacks the host of http-address: clients and nodes that are sent "
+                "there will refuse it",
+                LOG_TEXT("file", options->certificate), LOG_TEXT("host", options->host),
+                LOG_TEXT("advice", "tierkv certificates node NAME HOST... --renew"));
+    return 0;
+}
+
+static int own_read(const struct tls_side_options *options, enum tls_side which, X509 *previous,
+                    struct side_material *side, int64_t now_s, struct tls_problem *problem)
 {
     const char *path = options->certificate;
     if (pem_certificates_read(path, &side->chain, problem) != 0 ||
@@ -160,7 +184,7 @@ static int own_read(const struct tls_side_options *options, enum tls_side which,
         return previous != NULL && X509_cmp(previous, certificate_of(side)) == 0 ? 0 : -1;
     }
     if (which == TLS_CLIENTS) {
-        return 0;
+        return host_check(options, certificate_of(side), previous, problem);
     }
     if (side->store == NULL) {
         return tls_problem_set(problem, path, "TLS between peers needs an authority, too");

@@ -14,9 +14,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define LOOK_MS  250
-#define RETRY_MS 2000 /* Files may become good without a change: a certificate's time comes */
-#define DAY_MS   (UINT64_C(24) * 3600 * 1000)
+#define HOST_BYTES 256
+#define LOOK_MS    250
+#define RETRY_MS   2000 /* Files may become good without a change: a certificate's time comes */
+#define DAY_MS     (UINT64_C(24) * 3600 * 1000)
 
 enum { FILE_CERTIFICATE, FILE_KEY, FILE_AUTHORITY, FILES_OF_SIDE };
 
@@ -28,6 +29,7 @@ struct stamp {
 struct tls {
     struct tls_side_options sides[TLS_SIDES];
     char *paths[TLS_SIDES][FILES_OF_SIDE];
+    char hosts[TLS_SIDES][HOST_BYTES];
     pthread_t thread;
     bool has_thread;
 
@@ -150,7 +152,10 @@ static void expiries_warn(struct tls *tls, uint64_t now_ms)
                                    strcmp(path, tls->paths[TLS_CLIENTS][file]) == 0;
             if (!is_shared && now_ms >= tls->warn_ms[side][file] &&
                 expiry_warn(certificates_in(tls, side, file), path, now_s)) {
-                tls->warn_ms[side][file] = now_ms + DAY_MS;
+                /* Again in a day, or when it expires. */
+                const int64_t left_s = expiry_first_s(certificates_in(tls, side, file)) - now_s;
+                const bool is_sooner = left_s > 0 && (uint64_t)left_s * 1000 < DAY_MS;
+                tls->warn_ms[side][file] = now_ms + (is_sooner ? (uint64_t)left_s * 1000 : DAY_MS);
             }
         }
     }
@@ -217,8 +222,11 @@ static struct tls *tls_new(const struct tls_side_options sides[static TLS_SIDES]
                 return NULL;
             }
         }
-        tls->sides[side] = (struct tls_side_options){sides[side].mode, paths[FILE_CERTIFICATE],
-                                                     paths[FILE_KEY], paths[FILE_AUTHORITY]};
+        snprintf(tls->hosts[side], HOST_BYTES, "%s",
+                 sides[side].host != NULL ? sides[side].host : "");
+        tls->sides[side] =
+            (struct tls_side_options){sides[side].mode, paths[FILE_CERTIFICATE], paths[FILE_KEY],
+                                      paths[FILE_AUTHORITY], tls->hosts[side]};
     }
     return tls;
 }
@@ -292,16 +300,32 @@ const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_
     return &tls->sides[side];
 }
 
+static void own_names_read(struct tls *tls, struct tls_names *ret_names)
+{
+    ret_names->n = 0;
+    if (tls_mode(tls, TLS_PEERS) != TLS_OFF) {
+        pthread_mutex_lock(&tls->mutex);
+        names_read(sk_X509_value(certificates_in(tls, TLS_PEERS, FILE_CERTIFICATE), 0), true,
+                   ret_names);
+        pthread_mutex_unlock(&tls->mutex);
+    }
+}
+
 bool tls_is_node(struct tls *tls, const char *name)
 {
-    if (tls_mode(tls, TLS_PEERS) == TLS_OFF) {
-        return false;
-    }
     struct tls_names names;
-    pthread_mutex_lock(&tls->mutex);
-    names_read(sk_X509_value(certificates_in(tls, TLS_PEERS, FILE_CERTIFICATE), 0), true, &names);
-    pthread_mutex_unlock(&tls->mutex);
+    own_names_read(tls, &names);
     return names_contain(&names, name);
+}
+
+bool tls_node_name(struct tls *tls, char ret_name[static TLS_NAME_BYTES])
+{
+    struct tls_names names;
+    own_names_read(tls, &names);
+    if (names.n > 0) {
+        memcpy(ret_name, names.names[0], TLS_NAME_BYTES);
+    }
+    return names.n > 0;
 }
 
 SSL_CTX *tls_context(struct tls *tls, enum tls_use use)

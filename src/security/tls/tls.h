@@ -35,6 +35,7 @@ enum tls_use {
 struct tls_side_options {
     enum tls_mode mode;
     const char *certificate, *key, *authority; /* Paths. Only the clients' authority may be empty */
+    const char *host; /* At which clients are sent to this node. NULL: it is not checked */
 };
 
 /* Whom a certificate names. */
@@ -57,6 +58,8 @@ enum tls_mode tls_mode(const struct tls *tls, enum tls_side side);
 const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_side side);
 /* Whether the certificate that this node shows to its peers is that of the node with this name. */
 bool tls_is_node(struct tls *tls, const char *name);
+/* The first node that this certificate names. False: there is none. */
+bool tls_node_name(struct tls *tls, char ret_name[static TLS_NAME_BYTES]);
 /* The present context, for a side that is not off. The caller has a reference: SSL_CTX_free(). */
 struct ssl_ctx_st *tls_context(struct tls *tls, enum tls_use use);
 /* Whom the other side has proved to be, after the handshake. False: nobody. */

@@ -28,7 +28,7 @@ static struct fixture *tls_start(void **state, enum tls_mode mode)
     const struct certificate_files authority = certificates_authority(f->folder, "ca");
     const struct certificate_files own = certificates_node(f->folder, "n0");
     const struct tls_side_options sides[TLS_SIDES] = {
-        {mode, own.certificate, own.key, authority.certificate}};
+        {mode, own.certificate, own.key, authority.certificate, NULL}};
     char error[256];
     certificates_client(f->folder, "ann");
     assert_int_equal(tls_open(sides, &f->options.tls, error, sizeof(error)), 0);
@@ -72,7 +72,7 @@ static void assert_ends(int fd)
 {
     char bytes[4096];
     ssize_t n;
-    while ((n = recv(fd, bytes, sizeof(bytes), 0)) > 0) {
+    while ((n = recv(fd, bytes, sizeof(bytes), 0)) > 0 || (n < 0 && errno == EINTR)) {
     }
     assert_true(n == 0 || errno == ECONNRESET);
 }

@@ -106,8 +106,8 @@ static inline void end_open(struct end *end, enum tls_mode mode)
     const struct certificate_files own = certificates_files(temp_folder, end->name);
     const struct certificate_files authority = certificates_files(temp_folder, "ca");
     const struct tls_side_options sides[TLS_SIDES] = {
-        {TLS_OFF, "", "", authority.certificate},
-        {mode, own.certificate, own.key, authority.certificate}};
+        {TLS_OFF, "", "", authority.certificate, NULL},
+        {mode, own.certificate, own.key, authority.certificate, NULL}};
     char error_text[512] = "";
     if (tls_open(sides, &end->tls, error_text, sizeof(error_text)) != 0 ||
         wire_open(&end->loop, end->address, end->tls, &callbacks, end, &end->wire, error_text,

@@ -51,8 +51,9 @@ static int open_with(const char *certificate, const char *key, const char *of_cl
                      const char *of_peers)
 {
     const struct tls_side_options sides[] = {
-        {TLS_REQUIRED, path_of(certificate), path_of(key), *of_clients ? path_of(of_clients) : ""},
-        {TLS_REQUIRED, path_of(certificate), path_of(key), path_of(of_peers)}};
+        {TLS_REQUIRED, path_of(certificate), path_of(key), *of_clients ? path_of(of_clients) : "",
+         "127.0.0.1"},
+        {TLS_REQUIRED, path_of(certificate), path_of(key), path_of(of_peers), NULL}};
     tls_close(tls);
     tls = NULL;
     return tls_open(sides, &tls, problem, sizeof(problem));
@@ -385,7 +386,7 @@ static void assert_serves(const char *name)
 
 #define RENEWAL(common_name, its_file)                                                             \
     MAKE(.kind = CERTIFICATE_NODE, .name = (common_name), .file = (its_file),                      \
-         .alternatives = "DNS:n1.node.tierkv")
+         .alternatives = "DNS:n1.node.tierkv,IP:127.0.0.1")
 
 static void files_are_reloaded_once_they_fit_together(void **state)
 {
@@ -400,6 +401,8 @@ static void files_are_reloaded_once_they_fit_together(void **state)
     assert_serves("renamed");
 
     AWAIT_RELOAD("failed", MAKE(.kind = CERTIFICATE_NODE, .name = "n2", .file = "n1"));
+    AWAIT_RELOAD("failed", MAKE(.kind = CERTIFICATE_NODE, .name = "n1",
+                                .alternatives = "DNS:n1.node.tierkv,IP:127.0.0.2"));
     assert_serves("renamed");
 }
 
