@@ -39,7 +39,7 @@ static void field_read(const struct grants *grants, h2o_iovec_t value)
     const h2o_iovec_t token = gate_bearer_read(value);
     struct client_identity identity = {0};
     token_identify(grants, token.base, token.len, 0, &identity);
-    assert(authorize(grants, &identity, RIGHT_SELF, (struct scope){SCOPE_CLUSTER}) ==
+    assert(authorize(grants, &identity, RIGHT_SELF, (struct scope){.shape = SCOPE_CLUSTER}) ==
            VERDICT_UNKNOWN);
 }
 

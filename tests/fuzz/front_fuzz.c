@@ -10,6 +10,7 @@
 #include "grpc/front.h"
 #include "http/api.h"
 #include "http/buffers.h"
+#include "http/caller.h"
 #include "http/framing.h"
 #include "http/guard.h"
 #include "http/loop.h"
@@ -174,6 +175,7 @@ static void connection_closed(void *pointer)
     struct connection *connection = pointer;
 
     *connection->link = connection->next;
+    caller_forget(connection);
     repeated_field_forget(connection);
     free(connection);
 }

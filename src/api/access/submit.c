@@ -90,8 +90,8 @@ static void hashed(struct request *request, const struct password_answer *answer
 {
     struct submission *submission = request->own;
     struct loop *loop = request->loop;
-    const enum verdict verdict =
-        caller_check(loop, request->caller, submission->rights, (struct scope){SCOPE_CLUSTER});
+    const enum verdict verdict = caller_check(loop, request->caller, submission->rights,
+                                              (struct scope){.shape = SCOPE_CLUSTER});
     if (verdict != VERDICT_ALLOWED) {
         caller_refuse(request_take(request), loop, verdict, submission->rights);
     } else if (answer->result != LOGIN_DONE) {
