@@ -21,7 +21,7 @@ const char *grants_verb_name(enum grants_verb verb)
 const char *grants_refusal_text(enum grants_refusal refusal)
 {
     static const char *const texts[] = {
-#define X(id, sentence) sentence,
+#define X(id, sentence) (sentence),
         GRANTS_REFUSALS(X)
 #undef X
     };

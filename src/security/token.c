@@ -40,11 +40,8 @@ bool token_base64_decode(const char *text, size_t n, unsigned char *ret_bytes, s
         n--;
     }
     for (size_t i = 0; i < n; i++) {
-        const char *digit = memchr(digits,
-                                   text[i] == '-'   ? '+'
-                                   : text[i] == '_' ? '/'
-                                                    : text[i],
-                                   64);
+        const int standard = text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i];
+        const char *digit = standard != '\0' ? strchr(digits, standard) : NULL;
         if (digit == NULL || (n_bits >= 2 && written == size)) {
             return false;
         }

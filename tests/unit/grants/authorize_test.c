@@ -3,7 +3,7 @@
 
 #include "lib/random.h"
 
-static const struct scope cluster = {SCOPE_CLUSTER};
+static const struct scope cluster = {.shape = SCOPE_CLUSTER};
 
 static enum verdict verdict(struct client_identity identity, unsigned rights, struct scope scope)
 {

@@ -12,6 +12,7 @@
 
 static _Atomic time_t now_s = 1000;
 
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): libc's are reserved ones */
 int clock_gettime(clockid_t clock, struct timespec *ret_time)
 {
     *ret_time = (struct timespec){.tv_sec = now_s};
