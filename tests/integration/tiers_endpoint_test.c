@@ -162,6 +162,16 @@ static void the_curve_rises_with_memory_for_every_policy(void **state)
     json_decref(curve);
 }
 
+/* Of the cheapest split for a latency that the HDD alone meets. */
+static double patient_share(const char *path)
+{
+    json_t *cost = get_json(200, "/tiers/cost?latency_us=9000");
+    const double share = number(cost, path);
+
+    json_decref(cost);
+    return share;
+}
+
 static void the_cost_names_the_cheapest_split_beside_all_in_memory(void **state)
 {
     json_decref(wait_for_curve());
@@ -175,10 +185,9 @@ static void the_cost_names_the_cheapest_split_beside_all_in_memory(void **state)
     assert_true(number(cost, "cheapest.cost") < number(cost, "all_in_memory_cost"));
     assert_true(number(cost, "now.hot_bytes") == 1 << 20);
     json_decref(cost);
-    cost = get_json(200, "/tiers/cost?latency_us=9000");
-    assert_true(number(cost, "cheapest.share_cold") > 0);
-    assert_true(number(cost, "cheapest.share_warm") == 0);
-    json_decref(cost);
+    /* The curve may not have all reads yet. */
+    WAIT_UNTIL(patient_share("cheapest.share_cold") > 0);
+    assert_true(patient_share("cheapest.share_warm") == 0);
 }
 
 static void metrics_count_samples_and_switches(void **state)
