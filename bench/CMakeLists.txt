@@ -1,8 +1,7 @@
 # Programs of the benchmark suite. They link libtiers or nothing of ours.
 
 # All of tierbench but its main(): the other programs and the tests use parts of it.
-file(GLOB sources CONFIGURE_DEPENDS tierbench/*.c)
-list(FILTER sources EXCLUDE REGEX "/tierbench\\.c$")
+file(GLOB sources CONFIGURE_DEPENDS tierbench/*/*.c)
 add_library(benchlib STATIC ${sources})
 target_include_directories(benchlib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(benchlib PUBLIC tierkv_tiers Threads::Threads m

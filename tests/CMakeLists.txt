@@ -144,7 +144,8 @@ foreach(source ${unit_sources})
   if(simulated)
     target_link_libraries(${program} PRIVATE simulation_of_drivers)
   endif()
-  if(name MATCHES "^(simulate|tierbench)_test$")
+  file(STRINGS ${source} starts_tierbench REGEX "TIERBENCH_PATH")
+  if(starts_tierbench)
     target_compile_definitions(${program} PRIVATE
                                TIERBENCH_PATH="$<TARGET_FILE:tierbench>")
     add_dependencies(${program} tierbench)
@@ -162,7 +163,7 @@ foreach(source ${unit_sources})
     set_property(TEST unit/${folder}/${name} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=${points_stride})
   endif()
   # They calculate, at length, and have little to do with memory.
-  if(program MATCHES "(observer_(cache_model|observer)|tierbench_simulator)_test$")
+  if(program MATCHES "(observer_(cache_model|observer)|simulate_simulator)_test$")
     set_property(TEST unit/${folder}/${name} APPEND PROPERTY LABELS long)
   endif()
   # Those on faults and simulations run on one thread.

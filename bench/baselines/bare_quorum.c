@@ -7,7 +7,7 @@
  *
  *   bare_quorum FOLDER SECONDS */
 #include "baselines/loopback.h"
-#include "tierbench/clock.h"
+#include "tierbench/base/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

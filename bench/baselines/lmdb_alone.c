@@ -7,8 +7,8 @@
  * each thread can wait for the disk. `list` walks over all keys again and again, in pages that have a
  * snapshot each, and copies keys and values. The program exits with 1 after any error.
  */
-#include "tierbench/clock.h"
-#include "tierbench/workload.h"
+#include "tierbench/base/clock.h"
+#include "tierbench/load/workload.h"
 
 #include <lmdb.h>
 #include <pthread.h>

@@ -6,7 +6,7 @@
  * after any failure.
  */
 #include "baselines/loopback.h"
-#include "tierbench/clock.h"
+#include "tierbench/base/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

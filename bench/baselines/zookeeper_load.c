@@ -10,9 +10,9 @@
  * The main thread waits, and reads this data at the end.
  */
 #include "compare/writes.h"
-#include "tierbench/clock.h"
-#include "tierbench/latency.h"
-#include "tierbench/options.h"
+#include "tierbench/base/clock.h"
+#include "tierbench/base/latency.h"
+#include "tierbench/base/options.h"
 
 #include <zookeeper/zookeeper.h>
 

@@ -6,9 +6,9 @@
  * rates look better. The program exits with 1 after any error, because a benchmark with half of the
  * data would be worthless.
  */
-#include "tierbench/clock.h"
-#include "tierbench/process_usage.h"
-#include "tierbench/workload.h"
+#include "tierbench/base/clock.h"
+#include "tierbench/load/workload.h"
+#include "tierbench/run/process_usage.h"
 
 #include <tiers/testing.h>
 #include <tiers/tiers.h>

@@ -8,11 +8,11 @@
  * The program exits with 1 if an answer is missing for 30 s. Single-threaded.
  */
 #include "compare/writes.h"
-#include "tierbench/clock.h"
-#include "tierbench/h2_client.h"
-#include "tierbench/latency.h"
-#include "tierbench/options.h"
-#include "tierbench/process_usage.h"
+#include "tierbench/base/clock.h"
+#include "tierbench/base/latency.h"
+#include "tierbench/base/options.h"
+#include "tierbench/replay/h2_client.h"
+#include "tierbench/run/process_usage.h"
 
 #include <errno.h>
 #include <inttypes.h>

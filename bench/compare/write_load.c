@@ -12,10 +12,10 @@
  * or if nothing was acknowledged at the end. Single-threaded.
  */
 #include "compare/writes.h"
-#include "tierbench/clock.h"
-#include "tierbench/h2_client.h"
-#include "tierbench/latency.h"
-#include "tierbench/options.h"
+#include "tierbench/base/clock.h"
+#include "tierbench/base/latency.h"
+#include "tierbench/base/options.h"
+#include "tierbench/replay/h2_client.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* See writes.h. */
 #include "compare/writes.h"
 
-#include "tierbench/clock.h"
+#include "tierbench/base/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef TIERKV_BENCH_COMPARE_WRITES_H
 #define TIERKV_BENCH_COMPARE_WRITES_H
 
-#include "tierbench/latency.h"
+#include "tierbench/base/latency.h"
 
 #include <stddef.h>
 #include <stdint.h>

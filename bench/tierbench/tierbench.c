@@ -1,8 +1,8 @@
 /* tierbench: measures eviction policies, the tier engine, and a running cluster. The first argument
  * names what to do. */
-#include "tierbench/replay.h"
-#include "tierbench/run.h"
-#include "tierbench/simulate.h"
+#include "tierbench/replay/replay.h"
+#include "tierbench/run/run.h"
+#include "tierbench/simulate/simulate.h"
 #include "tierkv/version.h"
 
 #include <stdio.h>

@@ -7,7 +7,7 @@
  * Usage: cold_bench FOLDER [MIB] [VALUE_BYTES] [DEPTH] [SECONDS]
  */
 #include "cold/cold.h"
-#include "tierbench/clock.h"
+#include "tierbench/base/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

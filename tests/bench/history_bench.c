@@ -9,7 +9,7 @@
  */
 #include "command/command.h"
 #include "history/archive.h"
-#include "tierbench/clock.h"
+#include "tierbench/base/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

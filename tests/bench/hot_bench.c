@@ -12,7 +12,7 @@
  */
 #include "base/record.h"
 #include "hot/hot.h"
-#include "tierbench/clock.h"
+#include "tierbench/base/clock.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
  * Usage: log_bench FOLDER [MIB] [GROUP_BYTES]
  */
 #include "log/log.h"
-#include "tierbench/clock.h"
+#include "tierbench/base/clock.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -11,8 +11,8 @@
  * Usage: sampling_bench [KEYS] [THREADS] [TURNS]
  */
 #include "engine.h"
-#include "tierbench/clock.h"
-#include "tierbench/workload.h"
+#include "tierbench/base/clock.h"
+#include "tierbench/load/workload.h"
 
 #include <ftw.h>
 #include <pthread.h>

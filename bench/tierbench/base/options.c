@@ -1,0 +1,167 @@
+/* See options.h. getopt_long() finds the entry of an option, and the entry's type decides how to
+ * read the value. Runs once at the start. */
+#include "tierbench/base/options.h"
+
+#include "tierbench/base/text.h"
+
+#include <assert.h>
+#include <getopt.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME_BYTES 32
+#define HELP_BYTES 256
+
+/* Writes the name as on the command line, with - instead of _. */
+static void flag_name(const struct option_entry *entry, char name[NAME_BYTES])
+{
+    snprintf(name, NAME_BYTES, "%s", entry->name);
+    for (char *c = name; *c != '\0'; c++) {
+        if (*c == '_') {
+            *c = '-';
+        }
+    }
+}
+
+static void print_help(const struct option_table *table)
+{
+    puts(table->usage);
+    for (size_t i = 0; i < table->n; i++) {
+        const struct option_entry *entry = &table->entries[i];
+        char name[NAME_BYTES], text[HELP_BYTES];
+        flag_name(entry, name);
+        bool has_default = entry->text_default[0] != '\0';
+        snprintf(text, sizeof(text), "%s%s%s%s", entry->help, has_default ? " [" : "",
+                 entry->text_default, has_default ? "]" : "");
+        text_wrap(stdout, (size_t)printf("  --%-13s ", name), text);
+    }
+}
+
+double options_unit_factor(const char *unit)
+{
+    static const struct {
+        const char *name;
+        double factor;
+    } units[] = {{"", 1}, {"KiB", 0x1p10}, {"MiB", 0x1p20}, {"GiB", 0x1p30}, {"TiB", 0x1p40}};
+
+    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+        if (strcmp(unit, units[i].name) == 0) {
+            return units[i].factor;
+        }
+    }
+    return 0;
+}
+
+int options_bytes(const char *text, uint64_t *ret_bytes)
+{
+    char *end = NULL;
+    double value = strtod(text, &end);
+
+    if (end == text || options_unit_factor(end) == 0) {
+        return -1;
+    }
+    value *= options_unit_factor(end);
+    if (!(value >= 0 && value < 0x1p62) || value != (double)(uint64_t)value) {
+        return -1;
+    }
+    *ret_bytes = (uint64_t)value;
+    return 0;
+}
+
+static bool set_field(const struct option_entry *entry, void *options, const char *text)
+{
+    void *field = (char *)options + entry->offset;
+    char *end = NULL;
+    uint64_t whole = 0;
+    double value;
+
+    switch (entry->type) {
+    case OPTION_text:
+        *(const char **)field = text;
+        return true;
+    case OPTION_real:
+        value = strtod(text, &end);
+        if (end == text || *end != '\0' || !(value >= entry->least && value <= entry->most)) {
+            return false;
+        }
+        *(double *)field = value;
+        return true;
+    case OPTION_count:
+        if (strspn(text, "0123456789.eE+") != strlen(text)) {
+            return false;
+        }
+        break;
+    case OPTION_bytes:
+        break;
+    }
+    if (options_bytes(text, &whole) != 0 || (double)whole < entry->least ||
+        (double)whole > entry->most) {
+        return false;
+    }
+    *(uint64_t *)field = whole;
+    return true;
+}
+
+int options_refuse(const char *option, const char *text, const char *why)
+{
+    fprintf(stderr, "tierbench: --%s %s: %s\n", option, text, why);
+    return -1;
+}
+
+int options_choose(const char *option, const char *text, const char *const *words)
+{
+    char why[HELP_BYTES] = "must be";
+    size_t length = strlen(why);
+
+    for (int i = 0; words[i] != NULL; i++) {
+        if (strcmp(words[i], text) == 0) {
+            return i;
+        }
+        const char *separator = i == 0 ? "" : words[i + 1] != NULL ? "," : " or";
+        length +=
+            (size_t)snprintf(why + length, sizeof(why) - length, "%s %s", separator, words[i]);
+    }
+    return options_refuse(option, text, why);
+}
+
+int options_parse(const struct option_table *table, void *options, int argc, char **argv,
+                  const char **ret_argument)
+{
+    char names[OPTIONS_MAX][NAME_BYTES];
+    struct option flags[OPTIONS_MAX + 2] = {{"help", no_argument, NULL, 'h'}};
+    int index = 0;
+
+    assert(table->n <= OPTIONS_MAX);
+    for (size_t i = 0; i < table->n; i++) {
+        bool fits = set_field(&table->entries[i], options, table->entries[i].text_default);
+        assert(fits);
+        flag_name(&table->entries[i], names[i]);
+        flags[i + 1] = (struct option){names[i], required_argument, NULL, 'x'};
+    }
+    optind = 1;
+    for (int flag; (flag = getopt_long(argc, argv, "h", flags, &index)) != -1;) {
+        if (flag == 'h') {
+            print_help(table);
+            return 1;
+        }
+        if (flag != 'x') {
+            return -1; /* getopt has printed the mistake */
+        }
+        if (!set_field(&table->entries[index - 1], options, optarg)) {
+            char why[HELP_BYTES];
+            snprintf(why, sizeof(why), "must be from %g to %g", table->entries[index - 1].least,
+                     table->entries[index - 1].most);
+            return options_refuse(flags[index].name, optarg, why);
+        }
+    }
+    if (optind < argc && ret_argument != NULL) {
+        *ret_argument = argv[optind++];
+    }
+    if (optind < argc) {
+        fprintf(stderr, "tierbench: unexpected argument %s\n", argv[optind]);
+        return -1;
+    }
+    return 0;
+}

@@ -1,0 +1,58 @@
+/* Reads command lines of the form --name VALUE or --name=VALUE, by tables. */
+#ifndef TIERKV_BENCH_TIERBENCH_BASE_OPTIONS_H
+#define TIERKV_BENCH_TIERBENCH_BASE_OPTIONS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* The types of the fields. count: uint64_t, a whole number. bytes: uint64_t, with KiB, MiB or GiB.
+ * real: double. text: const char *. */
+enum option_type { OPTION_count, OPTION_bytes, OPTION_real, OPTION_text };
+
+#define OPTION_FIELD_count(field) uint64_t field;
+#define OPTION_FIELD_bytes(field) uint64_t field;
+#define OPTION_FIELD_real(field)  double field;
+#define OPTION_FIELD_text(field)  const char *field;
+
+struct option_entry {
+    enum option_type type;
+    const char *name; /* As on the command line, but with _ instead of - */
+    size_t offset;    /* Of the field */
+    const char *text_default;
+    double least, most; /* For numbers */
+    const char *help;
+};
+
+#define OPTIONS_MAX 48
+
+/* `usage` is printed before the list of options. */
+struct option_table {
+    const char *usage;
+    const struct option_entry *entries;
+    size_t n;
+};
+
+/* Fills all fields, with defaults for missing options. Texts are borrowed from argv.
+ *
+ * *ret_argument becomes the one argument that is not an option, and stays untouched if there is
+ * none. `ret_argument` is NULL if no such argument is allowed.
+ *
+ * Returns 0 to go on, 1 after printing the help, or -1 after a message about a mistake on stderr.
+ */
+int options_parse(const struct option_table *table, void *options, int argc, char **argv,
+                  const char **ret_argument);
+
+/* Tells about a mistake on stderr. Returns -1. */
+int options_refuse(const char *option, const char *text, const char *why);
+
+/* Returns the index of `text` in `words`, which end with NULL. Returns -1 after a message on stderr
+ * if it is none of them. */
+int options_choose(const char *option, const char *text, const char *const *words);
+
+/* Returns 1024 for "KiB", and so on up to "TiB"; 1 for "", and 0 for any other text. */
+double options_unit_factor(const char *unit);
+
+/* Reads a whole number, with or without KiB, MiB or GiB. Returns 0 or -1. */
+int options_bytes(const char *text, uint64_t *ret_bytes);
+
+#endif

@@ -1,0 +1,27 @@
+/* Draws a chart with the program gnuplot. The caller writes the script. */
+#ifndef TIERKV_BENCH_TIERBENCH_BASE_PLOT_H
+#define TIERKV_BENCH_TIERBENCH_BASE_PLOT_H
+
+#include <stdio.h>
+
+struct plot;
+
+/* Checks by the file's name whether plot_open() can draw it. Returns 0, or -1 after a message on
+ * stderr. */
+int plot_check(const char *path);
+
+/* Starts gnuplot and lets it write to `path`. The ending of the name decides between SVG and PNG.
+ * Returns NULL after one line on stderr. */
+struct plot *plot_open(const char *path);
+
+/* The stream for the script. Write texts with plot_text(). */
+FILE *plot_script(struct plot *plot);
+
+/* Writes a text as a quoted string of gnuplot, without markup. */
+void plot_text(struct plot *plot, const char *text);
+
+/* Waits until the chart is drawn. Returns 0, or -1 after one line on stderr; then there is no
+ * chart. */
+int plot_close(struct plot *plot);
+
+#endif

@@ -1,0 +1,20 @@
+/* Texts for reports and help. Users may name things in any bytes, but JSON accepts only UTF-8. */
+#ifndef TIERKV_BENCH_TIERBENCH_BASE_TEXT_H
+#define TIERKV_BENCH_TIERBENCH_BASE_TEXT_H
+
+#include <stddef.h>
+#include <stdio.h>
+
+/* Like snprintf(), but cuts a long text only between two UTF-8 characters. `size` is at least 1. */
+__attribute__((format(printf, 3, 4))) void text_format(char *text, size_t size, const char *format,
+                                                       ...);
+
+/* Returns a copy with U+FFFD for each byte that is not UTF-8. The caller frees it. NULL if out of
+ * memory. */
+char *text_utf8(const char *text);
+
+/* Ends the current line, of which `indent` columns are used, with this text. Continues on as many
+ * lines as it needs, each of at most 80 columns. Breaks only at blanks. */
+void text_wrap(FILE *out, size_t indent, const char *text);
+
+#endif

@@ -1,0 +1,84 @@
+/* Chooses the requests of a benchmark, by Zipf's law or from a trace. `tierbench run` and
+ * `tierbench replay` share it, so that both use the same load.
+ *
+ * Keys are numbers in [0, keys), and workload_key() makes their names. The value of a key always
+ * has the same size. Popular keys are scattered over the order of keys, and so are keys that are
+ * neighbours in a trace.
+ */
+#ifndef TIERKV_BENCH_TIERBENCH_LOAD_SOURCE_H
+#define TIERKV_BENCH_TIERBENCH_LOAD_SOURCE_H
+
+#include "tierbench/base/options.h"
+#include "tierbench/load/workload.h"
+#include "tierbench/trace/trace.h"
+
+#include <stdatomic.h>
+
+/* X(type, field, default, minimum, maximum, help), for the program's table of options. */
+#define SOURCE_OPTIONS(X)                                                                          \
+    X(count, keys, "1000000", 1, 1e10, "Number of distinct keys. A trace has its own.")            \
+    X(text, value_bytes, "256", 0, 0,                                                              \
+      "Size of values: N, a range N-M (each doubling equally likely), or trace for its sizes.")    \
+    X(real, read_share, "0.95", 0, 1, "Share of reads; the rest are writes. A trace has its own.") \
+    X(real, zipf, "0.99", 0, 0.9999, "Skew of Zipf's law; with 0, all keys are equally popular.")  \
+    X(text, generate, "", 0, 0,                                                                    \
+      "Generated trace: zipf, shift or scan. See tierbench simulate --help.")                      \
+    X(count, requests, "0", 0, 1e18, "Number of requests; 0 sends them for --seconds.")            \
+    X(count, seed, "1", 0, 1e18, "Seed of the random numbers.")
+
+struct source_options {
+#define X(type, field, text_default, least, most, help) OPTION_FIELD_##type(field)
+    SOURCE_OPTIONS(X)
+#undef X
+    const char *trace; /* A file; NULL if none */
+};
+
+struct source {
+    uint64_t keys;
+    double read_share;
+    uint64_t requests_max;
+    bool from_trace;
+    bool deletes;       /* The trace deletes keys, so that a key may be absent */
+    struct trace trace; /* If there is one; repeated from its beginning when it ends */
+    struct zipf zipf;   /* If there is no trace */
+    bool sizes_from_trace;
+    uint32_t value_bytes_least, value_bytes_most;
+    _Atomic uint64_t taken; /* Requests given to cursors */
+};
+
+/* The requests of one thread. Threads share a trace by taking turns with short parts of it. */
+struct source_cursor {
+    struct workload_random random;
+    uint64_t next, end;
+};
+
+struct source_request {
+    uint64_t key;
+    char op; /* r, w or d, as in a trace */
+};
+
+/* Returns 0, or -1 with one sentence in error_text. Does not keep the texts of the options. */
+int source_open(struct source *source, const struct source_options *options, char *error_text,
+                size_t error_text_size);
+void source_close(struct source *source);
+
+void source_cursor_init(struct source_cursor *cursor, uint64_t seed);
+
+/* Any thread, with a cursor of its own. Returns false after the last request. */
+bool source_next(struct source *source, struct source_cursor *cursor,
+                 struct source_request *ret_request);
+
+/* From WORKLOAD_VALUE_BYTES_MIN to TIERS_VALUE_BYTES_MAX. */
+uint32_t source_value_bytes(const struct source *source, uint64_t key);
+
+uint32_t source_value_bytes_max(const struct source *source);
+
+/* Sum for all keys. */
+uint64_t source_value_bytes_all(const struct source *source);
+
+/* Writes one line such as "zipf 0.99, 1000000 keys, ..." for the head of a report. Cuts it only
+ * between characters. */
+void source_describe(const struct source *source, const struct source_options *options, char *text,
+                     size_t text_size);
+
+#endif

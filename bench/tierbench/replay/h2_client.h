@@ -1,0 +1,63 @@
+/* One HTTP/2 connection without TLS (prior knowledge), based on libnghttp2. It handles many
+ * requests at a time and has no thread. It belongs to one thread, which polls its descriptor and
+ * calls h2_client_work(). */
+#ifndef TIERKV_BENCH_TIERBENCH_REPLAY_H2_CLIENT_H
+#define TIERKV_BENCH_TIERBENCH_REPLAY_H2_CLIENT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define H2_ADDRESS_BYTES 280 /* For "host:port" with its NUL */
+
+struct h2_client;
+
+/* The caller owns the memory, and must not move it until `done` has run. */
+struct h2_request {
+    const char *method; /* Borrowed until `done` has run, like path and body */
+    const char *path;
+    const void *body;
+    size_t body_bytes;
+    unsigned char *answer; /* Receives the first answer_max bytes of the answer's body */
+    size_t answer_max;
+    const char *if_match; /* Value of this header field; NULL: it is not sent */
+    bool grpc; /* Sends the header fields of a gRPC call, whose failure gets status 500 */
+    void (*done)(struct h2_request *request);
+    void *owner;
+
+    /* Set before `done` runs: */
+    int status;          /* HTTP status; 0: the connection broke before the end of the answer */
+    size_t answer_bytes; /* Size of the whole body, even if only a part was kept */
+    char location[H2_ADDRESS_BYTES]; /* "host:port" of the redirect; empty if none */
+
+    /* For the client only: */
+    size_t body_sent;
+    struct h2_request *previous, *next;
+};
+
+/* Accepts "host:port", or "http://host:port" with or without a path. Returns 0, or -1 for any other
+ * text. */
+int h2_address_parse(const char *url, char ret_address[H2_ADDRESS_BYTES]);
+
+/* Connects; blocks for at most `timeout_ms`. Returns 0 or a negative errno. */
+int h2_client_open(const char *address, unsigned timeout_ms, struct h2_client **ret_client);
+
+/* Ends all unfinished requests with status 0. `client` may be NULL. Do not call this inside
+ * `done`. */
+void h2_client_close(struct h2_client *client);
+
+/* Starts a request. The next h2_client_work() sends it. Returns false if the connection is broken
+ * or memory is short; `done` will then not run. May be called inside `done`. */
+bool h2_client_submit(struct h2_client *client, struct h2_request *request);
+
+/* The descriptor and the events to poll for. */
+int h2_client_fd(const struct h2_client *client);
+short h2_client_events(const struct h2_client *client);
+
+/* Receives and sends as much as possible without waiting, and runs `done` for completed requests.
+ * Returns false if the connection is broken. The caller then has to close it. */
+bool h2_client_work(struct h2_client *client);
+
+size_t h2_client_under_way(const struct h2_client *client);
+
+#endif

@@ -1,0 +1,71 @@
+/* Reads the command line of `tierbench replay`. Each mistake is reported in one line on stderr. */
+#include "tierbench/replay/options.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct option_entry entries[] = {
+#define X(type, field, text_default, least, most, help)                                            \
+    {OPTION_##type, #field, offsetof(struct replay_options, source.field), text_default, least,    \
+     most,          help},
+    SOURCE_OPTIONS(X)
+#undef X
+#define X(type, field, text_default, least, most, help)                                            \
+    {OPTION_##type, #field, offsetof(struct replay_options, field), text_default, least,           \
+     most,          help},
+        REPLAY_OPTIONS(X)
+#undef X
+};
+
+static const struct option_table table = {
+    .usage = "Usage: tierbench replay --http URL[,URL]... [--OPTION VALUE]... [TRACE]\n"
+             "\n"
+             "Measures a running cluster over HTTP/2 with the load of `tierbench run`.\n"
+             "Requests go to all nodes in turn. After a redirect, a thread remembers the\n"
+             "leader. The exit code is 1 if an answer was wrong, or if no answer came.\n",
+    .entries = entries,
+    .n = sizeof(entries) / sizeof(entries[0]),
+};
+
+static int split_addresses(struct replay_options *options)
+{
+    for (const char *text = options->http; *text != '\0';) {
+        char url[H2_ADDRESS_BYTES * 2];
+        size_t length = strcspn(text, ",");
+        if (options->n_addresses == REPLAY_TARGETS_MAX) {
+            return options_refuse("http", options->http, "too many");
+        }
+        snprintf(url, sizeof(url), "%.*s", (int)length, text);
+        if (length >= sizeof(url) ||
+            h2_address_parse(url, options->addresses[options->n_addresses]) != 0) {
+            return options_refuse("http", options->http,
+                                  "give an address such as http://host:8091");
+        }
+        options->n_addresses++;
+        text += length + (text[length] == ',');
+    }
+    return options->n_addresses > 0 ? 0 : options_refuse("http", "", "give the address of a node");
+}
+
+static int derive_fields(struct replay_options *options)
+{
+    static const char *const levels[] = {"default", "consistent", "stale", NULL};
+    static const char *const formats[] = {"table", "json", NULL};
+    int level = options_choose("level", options->level, levels);
+    int format = level < 0 ? -1 : options_choose("format", options->format, formats);
+
+    if (format < 0) {
+        return -1;
+    }
+    options->level_kind = (enum replay_level)level;
+    options->json = format == 1;
+    return split_addresses(options);
+}
+
+int replay_options_parse(struct replay_options *options, int argc, char **argv)
+{
+    *options = (struct replay_options){0};
+    int parsed = options_parse(&table, options, argc, argv, &options->source.trace);
+
+    return parsed != 0 ? parsed : derive_fields(options);
+}

@@ -1,0 +1,40 @@
+/* The options of `tierbench replay`. */
+#ifndef TIERKV_BENCH_TIERBENCH_REPLAY_OPTIONS_H
+#define TIERKV_BENCH_TIERBENCH_REPLAY_OPTIONS_H
+
+#include "tierbench/load/source.h"
+#include "tierbench/replay/h2_client.h"
+
+#define REPLAY_TARGETS_MAX 16
+
+/* X(type, field, default, minimum, maximum, help), in addition to those in source.h. */
+#define REPLAY_OPTIONS(X)                                                                          \
+    X(text, http, "", 0, 0, "Addresses of the nodes, as http://HOST:PORT, separated by commas.")   \
+    X(text, level, "default", 0, 0, "Level of the reads: default, consistent or stale.")           \
+    X(count, threads, "1", 1, 64, "Threads. Each opens one connection to every node.")             \
+    X(count, in_flight, "16", 1, 1000, "Requests that each thread keeps in flight.")               \
+    X(count, load, "1", 0, 1, "1 writes all keys first; 0 expects them in the cluster.")           \
+    X(real, warmup, "2", 0, 86400, "Seconds before the measurement.")                              \
+    X(real, seconds, "10", 0.1, 86400, "Seconds of the measurement.")                              \
+    X(real, timeout, "10", 0.1, 3600, "Seconds without an answer until a connection is closed.")   \
+    X(text, format, "table", 0, 0, "Form of the report: table or json.")
+
+enum replay_level { REPLAY_DEFAULT, REPLAY_CONSISTENT, REPLAY_STALE };
+
+struct replay_options {
+    struct source_options source;
+#define X(type, field, text_default, least, most, help) OPTION_FIELD_##type(field)
+    REPLAY_OPTIONS(X)
+#undef X
+    /* Derived from the options above: */
+    char addresses[REPLAY_TARGETS_MAX][H2_ADDRESS_BYTES];
+    size_t n_addresses;
+    enum replay_level level_kind;
+    bool json;
+};
+
+/* Returns 0 to go on, 1 after printing the help, or -1 after a message about a mistake on stderr.
+ * Texts are borrowed from argv. */
+int replay_options_parse(struct replay_options *options, int argc, char **argv);
+
+#endif

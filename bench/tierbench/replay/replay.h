@@ -1,0 +1,8 @@
+/* `tierbench replay`: the load of `tierbench run`, sent to a running cluster. */
+#ifndef TIERKV_BENCH_TIERBENCH_REPLAY_REPLAY_H
+#define TIERKV_BENCH_TIERBENCH_REPLAY_REPLAY_H
+
+/* argv[0] is "replay". Returns the program's exit code. */
+int replay_main(int argc, char **argv);
+
+#endif

@@ -1,0 +1,42 @@
+/* One run of the engine with one policy: the state that its parts share. */
+#ifndef TIERKV_BENCH_TIERBENCH_RUN_ENGINE_H
+#define TIERKV_BENCH_TIERBENCH_RUN_ENGINE_H
+
+#include "tierbench/run/result.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+enum run_phase { RUN_WARMUP, RUN_MEASURE, RUN_STOP };
+
+struct run {
+    const struct run_options *options;
+    struct source *source;
+    struct tiers *tiers;
+    _Atomic int phase;
+    _Atomic bool failed;
+
+    pthread_mutex_t lock; /* Its holder is the engine's applier */
+    pthread_cond_t ready; /* The engine accepts writes again */
+    uint64_t next_index;
+    uint64_t next_version;
+    uint64_t put_bytes;
+    unsigned char *value;    /* Of the current write */
+    _Atomic uint64_t writes; /* Puts and deletes */
+};
+
+/* Runs `policy` in two empty folders and fills in the result, which has room for `samples_max`
+ * samples. After an error, a message is on stderr and the result is not complete. If stderr is a
+ * terminal, it also shows the progress. */
+void run_engine(const struct run_options *options, struct source *source, const char *policy,
+                const char *warm_dir, const char *cold_dir, struct run_result *result,
+                size_t samples_max);
+
+/* Prints the first failure and ends the run. Any thread. */
+void run_fail(struct run *run, const char *what, const char *why);
+
+/* Puts or deletes the keys [first, first + n) in one group. Any thread. Waits while the engine
+ * accepts no writes. */
+void run_write(struct run *run, uint64_t first, uint64_t n, bool put);
+
+#endif

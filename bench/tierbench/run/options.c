@@ -1,0 +1,120 @@
+/* Reads the command line of `tierbench run`. Each mistake is reported in one line on stderr. */
+#include "tierbench/run/options.h"
+
+#include "tiers/policy.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SAMPLES_MAX 1000000
+
+static const struct option_entry entries[] = {
+#define X(type, field, text_default, least, most, help)                                            \
+    {OPTION_##type, #field, offsetof(struct run_options, source.field), text_default, least,       \
+     most,          help},
+    SOURCE_OPTIONS(X)
+#undef X
+#define X(type, field, text_default, least, most, help)                                            \
+    {OPTION_##type, #field, offsetof(struct run_options, field), text_default, least, most, help},
+        RUN_OPTIONS(X)
+#undef X
+};
+
+static const struct option_table table = {
+    .usage = "Usage: tierbench run [--OPTION VALUE]... [TRACE]\n"
+             "\n"
+             "Measures the tier engine on this machine's disks: writes all keys, warms up, and\n"
+             "measures reads and writes. The load follows Zipf's law or a trace; see\n"
+             "`tierbench simulate --help` for traces. Several policies run one after the\n"
+             "other, each with new data.\n",
+    .entries = entries,
+    .n = sizeof(entries) / sizeof(entries[0]),
+};
+
+static int split_policies(struct run_options *options)
+{
+    for (const char *name = options->policy; *name != '\0';) {
+        size_t length = strcspn(name, ",");
+        if (length == 0 || length >= RUN_POLICY_BYTES_MAX) {
+            return options_refuse("policy", options->policy, "give names separated by commas");
+        }
+        if (options->n_policies == RUN_POLICIES_MAX) {
+            return options_refuse("policy", options->policy, "too many");
+        }
+        char *slot = options->policies[options->n_policies];
+        memcpy(slot, name, length);
+        slot[length] = '\0';
+        if (policy_find(slot) == NULL && strcmp(slot, "auto") != 0) {
+            return options_refuse("policy", slot, "no such policy");
+        }
+        options->n_policies++;
+        name += length + (name[length] == ',');
+    }
+    return options->n_policies > 0 ? 0 : options_refuse("policy", "", "give at least one");
+}
+
+/* Reads "NAME=NUMBER" up to a comma. Returns the text after it, or NULL. */
+static const char *parse_field(const char *text, const char *name, double *ret_value)
+{
+    size_t length = strlen(name);
+    char *end = NULL;
+
+    if (strncmp(text, name, length) != 0 || text[length] != '=') {
+        return NULL;
+    }
+    double value = strtod(text + length + 1, &end);
+    if (end == text + length + 1 || (*end != ',' && *end != '\0') ||
+        !(value >= 0 && value <= 1e9)) {
+        return NULL;
+    }
+    *ret_value = value;
+    return *end == ',' ? end + 1 : end;
+}
+
+static int parse_model(struct run_options *options)
+{
+    double seek_ms = 0, mb_per_s = 0;
+
+    for (const char *text = options->cold_model; *text != '\0';) {
+        const char *rest = parse_field(text, "seek_ms", &seek_ms);
+        if (rest == NULL) {
+            rest = parse_field(text, "mb_per_s", &mb_per_s);
+        }
+        if (rest == NULL) {
+            return options_refuse("cold-model", options->cold_model,
+                                  "give a disk such as seek_ms=8,mb_per_s=150");
+        }
+        text = rest;
+        options->cold_modelled = true;
+    }
+    options->disk.seek_us = (uint64_t)(seek_ms * 1000);
+    options->disk.bytes_per_second = (uint64_t)(mb_per_s * 1e6);
+    return 0;
+}
+
+static int derive_fields(struct run_options *options)
+{
+    static const char *const formats[] = {"table", "csv", "json", NULL};
+    int format = options_choose("format", options->format, formats);
+
+    if (format < 0) {
+        return -1;
+    }
+    options->format_kind = (enum run_format)format;
+    if ((options->warmup + options->seconds) / options->interval > SAMPLES_MAX) {
+        return options_refuse("interval", "", "too short for such a long run");
+    }
+    if (!tiers_cost_tiers_parse(options->prices, &options->prices_each)) {
+        return options_refuse("prices", options->prices, "give three numbers separated by commas");
+    }
+    return split_policies(options) == 0 ? parse_model(options) : -1;
+}
+
+int run_options_parse(struct run_options *options, int argc, char **argv)
+{
+    *options = (struct run_options){0};
+    int parsed = options_parse(&table, options, argc, argv, &options->source.trace);
+
+    return parsed != 0 ? parsed : derive_fields(options);
+}

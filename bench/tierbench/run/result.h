@@ -1,0 +1,42 @@
+/* The measurements of one policy's run. The struct has no pointers, because one process writes it
+ * and another one reads it. */
+#ifndef TIERKV_BENCH_TIERBENCH_RUN_RESULT_H
+#define TIERKV_BENCH_TIERBENCH_RUN_RESULT_H
+
+#include "tierbench/base/latency.h"
+#include "tierbench/run/options.h"
+#include "tierbench/run/series.h"
+
+/* The kinds of calls: reads by the tier that answered (enum tiers_tier), and writes. */
+#define RUN_CALLS_READ 3
+#define RUN_CALL_WRITE RUN_CALLS_READ
+#define RUN_CALLS      (RUN_CALLS_READ + 1)
+
+/* Bytes of the keys and values that clients put, and bytes written to files because of them. */
+struct run_written {
+    uint64_t put_bytes;
+    uint64_t disk_bytes;
+};
+
+struct run_result {
+    char policy[RUN_POLICY_BYTES_MAX];
+    bool complete; /* If not, the run failed, and the rest has no meaning */
+    double load_seconds;
+    double seconds; /* Length of the measurement */
+    struct latency latencies[RUN_CALLS];
+    uint64_t absent;                  /* Reads of keys that the trace had deleted */
+    struct tiers_stats before, after; /* Around the measurement */
+    struct run_written loading;       /* Until all keys were durable */
+    struct run_written running;       /* From then until all writes were durable */
+    bool written_by_kernel;           /* If not, disk_bytes lacks the pages of LMDB */
+    uint64_t memory_bytes;            /* Growth since before the engine was opened */
+    uint64_t mapped_bytes;
+    double sample_interval; /* Seconds; doubled whenever samples are thinned out */
+    size_t n_samples;       /* The first at the start of the requests, the last at their end */
+    struct run_sample samples[];
+};
+
+/* Merges the latencies of all reads. */
+void run_result_reads(const struct run_result *result, struct latency *ret_latency);
+
+#endif

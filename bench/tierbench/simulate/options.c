@@ -1,0 +1,238 @@
+/* Reads the command line of `tierbench simulate`. Each mistake is reported in one line on
+ * stderr. */
+#include "tierbench/simulate/options.h"
+
+#include "tierbench/base/options.h"
+#include "tierbench/trace/generate.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <getopt.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The simulator's name for policy_auto, since the server's `policy: auto` is another algorithm. */
+#define ENSEMBLE "ensemble"
+
+#define CAPACITIES_DEFAULT "0.1%,1%,5%,10%,20%"
+
+static void print_help(void)
+{
+    puts("Usage: tierbench simulate [OPTION]... TRACE\n"
+         "       tierbench simulate [OPTION]... --generate NAME[:FIELD=VALUE,...]\n"
+         "\n"
+         "Replays a trace through each eviction policy at each cache size, and prints the\n"
+         "miss ratios. Each read and write is an access, and a miss inserts the key. The\n"
+         "first access to a key is a miss. Deletions are skipped.\n"
+         "\n"
+         "TRACE is a text file, which zstd may have compressed. Each line is one request:\n"
+         "KEY [SIZE [r|w|d]], separated by spaces or commas. A first line with the names\n"
+         "key, size and op sets another order of the columns.\n"
+         "\n"
+         "  --policies LIST    Policies to compare, separated by commas. [all]\n"
+         "  --capacities LIST  Cache sizes: shares of the distinct keys (1% or 0.01),\n"
+         "                     numbers of objects (5000) or bytes (64MiB).\n"
+         "                     [" CAPACITIES_DEFAULT "]\n"
+         "  --by UNIT          What the cache size counts: objects or bytes. [objects]\n"
+         "  --format FORMAT    Form of the report: table, csv or json. [table]\n"
+         "  --output FILE      File for the report instead of standard output.\n"
+         "  --plot FILE        File for a chart, .svg or .png. It needs gnuplot.\n"
+         "  --threads N        Number of threads. [one for each core]\n"
+         "  --generate NAME    Generated trace instead of a file. The fields of each kind,\n"
+         "                     with their defaults:\n");
+    trace_generate_help(stdout);
+    fputs("\nPolicies:", stdout);
+    for (size_t i = 0; policy_at(i) != NULL; i++) {
+        printf(" %s", policy_at(i)->name);
+    }
+    puts(" " ENSEMBLE);
+}
+
+static void add_policy(struct simulate_options *options, const char *name,
+                       const struct policy_type *type)
+{
+    for (size_t i = 0; i < options->n_policies; i++) {
+        if (options->policies[i].type == type) {
+            return;
+        }
+    }
+    assert(options->n_policies < SIMULATE_POLICIES_MAX);
+    options->policies[options->n_policies++] = (struct simulate_policy){name, type};
+}
+
+static int add_policy_named(struct simulate_options *options, const char *name)
+{
+    bool all = strcmp(name, "all") == 0;
+    const struct policy_type *type = policy_find(name);
+
+    for (size_t i = 0; all && policy_at(i) != NULL; i++) {
+        add_policy(options, policy_at(i)->name, policy_at(i));
+    }
+    if (all || strcmp(name, ENSEMBLE) == 0) {
+        add_policy(options, ENSEMBLE, &policy_auto);
+    } else if (strcmp(name, policy_auto.name) == 0) {
+        /* An alias from release 0.1.0. Programs look for it in the report. */
+        add_policy(options, policy_auto.name, &policy_auto);
+    } else if (type != NULL) {
+        add_policy(options, type->name, type);
+    } else {
+        return options_refuse("policies", name, "no such policy (--help lists all)");
+    }
+    return 0;
+}
+
+static int add_capacity(struct simulate_options *options, const char *text)
+{
+    struct simulate_capacity capacity = {0};
+    char *end = NULL;
+    double value = strtod(text, &end);
+    bool percent = strcmp(end, "%") == 0;
+
+    if (end == text || !(value > 0)) {
+        return options_refuse("capacities", text, "not a number above 0");
+    }
+    if (percent || (value < 1 && *end == '\0')) {
+        capacity.share = percent ? value / 100 : value;
+        if (capacity.share > 1) {
+            return options_refuse("capacities", text, "above 100%");
+        }
+    } else {
+        value *= options_unit_factor(end);
+        if (value == 0) {
+            return options_refuse("capacities", text,
+                                  "unknown unit; there are %, KiB, MiB, GiB, TiB");
+        }
+        if (value < 1 || value > 0x1p62 || value != floor(value)) {
+            return options_refuse("capacities", text, "not a whole number of objects or bytes");
+        }
+        capacity.absolute = (uint64_t)value;
+    }
+    if (options->n_capacities == SIMULATE_CAPACITIES_MAX) {
+        return options_refuse("capacities", text, "too many");
+    }
+    options->capacities[options->n_capacities++] = capacity;
+    return 0;
+}
+
+/* Calls `add` for each part between commas. */
+static int each_part(struct simulate_options *options, const char *text,
+                     int (*add)(struct simulate_options *options, const char *part))
+{
+    char *copy = strdup(text), *rest = NULL;
+    int error = 0;
+
+    if (copy == NULL) {
+        fprintf(stderr, "tierbench: out of memory\n");
+        return -1;
+    }
+    for (char *part = strtok_r(copy, ",", &rest); part != NULL && error == 0;
+         part = strtok_r(NULL, ",", &rest)) {
+        error = add(options, part);
+    }
+    free(copy);
+    return error;
+}
+
+static int set_threads(struct simulate_options *options, const char *text)
+{
+    char *end = NULL;
+
+    errno = 0;
+    unsigned long n = strtoul(text, &end, 10);
+    if (errno != 0 || *end != '\0' || n < 1 || n > SIMULATE_THREADS_MAX || *text == '-') {
+        return options_refuse("threads", text, "not a whole number from 1 to 256");
+    }
+    options->threads = n;
+    return 0;
+}
+
+static int set_option(struct simulate_options *options, int flag, const char *text)
+{
+    static const char *const units[] = {"objects", "bytes", NULL};
+    static const char *const formats[] = {"table", "csv", "json", NULL};
+    int chosen;
+
+    switch (flag) {
+    case 'p':
+        return each_part(options, text, add_policy_named);
+    case 'c':
+        return each_part(options, text, add_capacity);
+    case 'b':
+        chosen = options_choose("by", text, units);
+        options->by_bytes = chosen == 1;
+        return chosen < 0 ? -1 : 0;
+    case 'f':
+        chosen = options_choose("format", text, formats);
+        options->format = chosen < 0 ? SIMULATE_TABLE : (unsigned)chosen;
+        return chosen < 0 ? -1 : 0;
+    case 'o':
+        options->output = text;
+        return 0;
+    case 'P':
+        options->plot = text;
+        return 0;
+    case 'g':
+        options->generate = text;
+        return 0;
+    case 't':
+        return set_threads(options, text);
+    default:
+        return -1; /* getopt has printed the mistake */
+    }
+}
+
+static int derive_fields(struct simulate_options *options, int argc, char **argv)
+{
+    int arguments = argc - optind;
+
+    if (options->generate == NULL && arguments == 1) {
+        options->trace = argv[optind];
+    }
+    if ((options->generate == NULL) != (arguments == 1) || arguments > 1) {
+        fprintf(stderr, "tierbench: give one trace file, or --generate (see --help)\n");
+        return -1;
+    }
+    if (options->n_policies == 0 && add_policy_named(options, "all") != 0) {
+        return -1;
+    }
+    if (options->n_capacities == 0) {
+        return each_part(options, CAPACITIES_DEFAULT, add_capacity);
+    }
+    return 0;
+}
+
+int simulate_options_parse(struct simulate_options *options, int argc, char **argv)
+{
+    static const struct option flags[] = {
+        {"policies", required_argument, NULL, 'p'}, {"capacities", required_argument, NULL, 'c'},
+        {"by", required_argument, NULL, 'b'},       {"format", required_argument, NULL, 'f'},
+        {"output", required_argument, NULL, 'o'},   {"plot", required_argument, NULL, 'P'},
+        {"generate", required_argument, NULL, 'g'}, {"threads", required_argument, NULL, 't'},
+        {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0},
+    };
+    long cores = sysconf(_SC_NPROCESSORS_ONLN);
+
+    *options = (struct simulate_options){.threads = cores > 0 ? (size_t)cores : 1};
+    if (options->threads > SIMULATE_THREADS_MAX) {
+        options->threads = SIMULATE_THREADS_MAX;
+    }
+    for (int flag; (flag = getopt_long(argc, argv, "h", flags, NULL)) != -1;) {
+        if (flag == 'h') {
+            print_help();
+            return 1;
+        }
+        if (set_option(options, flag, optarg) != 0) {
+            return -1;
+        }
+    }
+    return derive_fields(options, argc, argv);
+}
+
+uint64_t simulate_capacity_of(const struct simulate_capacity *capacity, uint64_t whole)
+{
+    return capacity->share > 0 ? (uint64_t)llround(capacity->share * (double)whole)
+                               : capacity->absolute;
+}
