@@ -1,11 +1,12 @@
 # Programs of the benchmark suite. They link libtiers or nothing of ours.
 
 # All of tierbench but its main(): the other programs and the tests use parts of it.
-file(GLOB sources CONFIGURE_DEPENDS tierbench/*/*.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS tierbench/*.c)
+list(FILTER sources EXCLUDE REGEX "/tierbench\\.c$")
 add_library(benchlib STATIC ${sources})
 target_include_directories(benchlib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(benchlib PUBLIC tierkv_tiers Threads::Threads m
-                      PRIVATE PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2
+target_link_libraries(benchlib PUBLIC tierkv_tiers Threads::Threads m PkgConfig::TIERKV_JANSSON
+                      PRIVATE ${CMAKE_DL_LIBS} PkgConfig::TIERKV_NGHTTP2
                               PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 add_executable(tierbench tierbench/tierbench.c)
 target_link_libraries(tierbench PRIVATE benchlib)

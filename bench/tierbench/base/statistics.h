@@ -1,0 +1,29 @@
+/* Intervals and verdicts for a figure that was measured in several rounds. Pure; any thread. */
+#ifndef TIERKV_BENCH_TIERBENCH_BASE_STATISTICS_H
+#define TIERKV_BENCH_TIERBENCH_BASE_STATISTICS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define STATISTICS_ROUNDS_MAX 100
+
+/* A mean with its 95 % confidence interval, by Student's t. With one value all three are equal. */
+struct interval {
+    double mean, low, high;
+};
+
+/* `n` is at least 1. */
+struct interval statistics_interval(const double *values, size_t n);
+
+enum verdict {
+    VERDICT_UNKNOWN, /* Too few rounds to tell */
+    VERDICT_NOISE,   /* The interval of the difference contains 0 */
+    VERDICT_LOWER,   /* b is below a */
+    VERDICT_HIGHER,
+};
+
+/* Judges b - a. `paired`: round i of both had the same load, and n_a equals n_b. */
+enum verdict statistics_compare(const double *a, size_t n_a, const double *b, size_t n_b,
+                                bool paired, struct interval *ret_difference);
+
+#endif

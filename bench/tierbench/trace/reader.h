@@ -1,0 +1,52 @@
+/* Reads the requests of a trace file, as a stream and in constant memory. It recognises compression
+ * and format by the content; docs/benchmarks.md lists the formats. One thread for each reader. */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_READER_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_READER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct trace_record {
+    uint64_t key_hash; /* 64 well-mixed bits, which stand for the key */
+    uint64_t time_us;  /* On the trace's own clock, which may step back; 0 if it has none */
+    uint32_t size;     /* Bytes of the object; 1 unless `sized` */
+    uint32_t ttl_s;    /* 0: the request names none */
+    char op;           /* r, w or d */
+    bool sized;        /* The request names a size */
+};
+
+/* What a trace has. It is known when the reader is open. */
+struct trace_traits {
+    const char *format; /* Its name, a constant */
+    bool plain;         /* The format of release 0.1.0: KEY [SIZE [OP]], or a header with `key` */
+    bool sizes, ops, times, ttls;
+    double sample_share; /* Share of all keys that the trace follows; 1 unless it says so */
+};
+
+/* Texts as the user gave them; NULL or empty if not given. */
+struct trace_reader_options {
+    const char *format;  /* Of --trace-format, where the content does not decide */
+    const char *columns; /* Of --columns, for any CSV */
+};
+
+struct trace_reader;
+
+/* `path` may be a pipe, or "-" for standard input. `options` may be NULL. Returns NULL with one
+ * sentence in error_text, which begins with the path. The reader borrows `path` and error_text. */
+struct trace_reader *trace_reader_open(const char *path, const struct trace_reader_options *options,
+                                       char *error_text, size_t error_text_size);
+
+const struct trace_traits *trace_reader_traits(const struct trace_reader *reader);
+
+/* Reads up to `n` records. Returns their number, 0 at the end, or -1 with one sentence in the
+ * error_text of trace_reader_open(). */
+long trace_reader_next(struct trace_reader *reader, struct trace_record *ret_records, size_t n);
+
+/* `reader` may be NULL. */
+void trace_reader_close(struct trace_reader *reader);
+
+/* Names the formats and tells how to name columns, for --help. */
+extern const char trace_reader_help[];
+
+#endif
