@@ -85,10 +85,10 @@ struct policy_type {
 
 #define TIERS_POLICY_LATE_HITS_DIVISOR 8
 
-/* The policy of this name, or NULL. */
+/* The built-in or registered policy of this name, or NULL. */
 const struct policy_type *tiers_policy_find(const char *name);
 
-/* The policy with number `i`, or NULL past the end. For help texts and comparisons. */
+/* The built-in policy with number `i`, or NULL past the end. For help texts and comparisons. */
 const struct policy_type *tiers_policy_at(size_t i);
 
 /* An ensemble: runs all the other policies side by side as simulated caches, and keeps the entries
@@ -96,6 +96,43 @@ const struct policy_type *tiers_policy_at(size_t i);
  * tiers_policy_at do not offer it: it serves as a yardstick in simulations. The engine's option
  * "auto" is another algorithm. */
 extern const struct policy_type tiers_policy_auto;
+
+/* ---- Policies of your own ---- */
+
+#define TIERS_POLICY_REGISTERED_MAX 16
+
+/* Makes a policy known to tiers_policy_find, so that tiers_options.policy can name it. `type` and
+ * its name must stay valid and unchanged until the process ends. No other thread may use the
+ * library during the call. The engine trusts the policy: it does not check the contract.
+ *
+ * tiers_policy_at, tiers_curve and the option "auto" keep to the built-in policies.
+ *
+ * True also if this very `type` is known already. False: its name or a required function is
+ * missing, the name is taken or is "auto", or TIERS_POLICY_REGISTERED_MAX are registered. */
+bool tiers_policy_register(const struct policy_type *type);
+
+/* Grows whenever a library that was built with an older header would no longer work. */
+#define TIERS_POLICY_INTERFACE_VERSION 1
+
+/* What a shared library offers under the symbol `tiers_policy_exported`. */
+struct tiers_policy_export {
+    uint32_t interface_version; /* The first member in every version */
+    const struct policy_type *type;
+};
+
+/* Exports a policy from a shared library, for `tierbench --policy ./mine.so`. Write it once in the
+ * library, outside of functions and namespaces: TIERS_POLICY_EXPORT(my_policy_type); */
+#define TIERS_POLICY_EXPORT(type)                                                                  \
+    TIERS_POLICY_EXTERN __attribute__((visibility("default")))                                     \
+    const struct tiers_policy_export tiers_policy_exported;                                        \
+    const struct tiers_policy_export tiers_policy_exported = {TIERS_POLICY_INTERFACE_VERSION,      \
+                                                              &(type)}
+
+#ifdef __cplusplus
+#define TIERS_POLICY_EXTERN extern "C"
+#else
+#define TIERS_POLICY_EXTERN extern
+#endif
 
 #ifdef __cplusplus
 }

@@ -39,18 +39,20 @@ struct observer {
     struct hit_windows windows;
     uint64_t opened_ms;
     const struct policy_type *policy; /* The current one */
-    struct policy_choice choice;      /* Its policy is the wanted one */
+    struct policy_choice choice;      /* If `automatic`, its policy is the wanted one */
     struct policy_choice_decision decision;
     uint64_t switches;
 };
 
 /* ---- Opening and closing ---- */
 
+/* Only for a built-in policy. The automatic choice never meets another one. */
 static size_t policy_number(const struct policy_type *policy)
 {
     size_t i = 0;
 
     while (policy_at(i) != policy) {
+        assert(policy_at(i) != NULL);
         i++;
     }
     return i;
@@ -83,8 +85,9 @@ int observer_open(struct tiers *tiers, const struct observer_options *options,
     observer->opened_ms = engine_now_ms(tiers);
     observer->policy = options->policy;
     observer->automatic = options->automatic;
-    observer->choice = (struct policy_choice){.policy = policy_number(options->policy),
-                                              .switched_ms = observer->opened_ms};
+    observer->choice =
+        (struct policy_choice){.policy = options->automatic ? policy_number(options->policy) : 0,
+                               .switched_ms = observer->opened_ms};
     if (options->curve && simulation_open(observer) != 0) {
         free(observer);
         return TIERS_NO_MEMORY;
@@ -286,9 +289,7 @@ void observer_placement(struct observer *observer, struct tiers_placement *place
         .automatic = observer->automatic,
         .reason = observer->automatic ? policy_choice_reason_text(observer->decision.reason)
                                       : "the settings name this policy",
-        .best = policy_at(observer->automatic ? observer->decision.best
-                                              : policy_number(observer->policy))
-                    ->name,
+        .best = (observer->automatic ? policy_at(observer->decision.best) : observer->policy)->name,
         .gain = observer->decision.gain,
         .in_use_ms = now_ms - observer->choice.switched_ms,
         .switches = observer->switches};
@@ -299,7 +300,7 @@ const struct policy_type *observer_policy_wanted(struct observer *observer)
 {
     pthread_mutex_lock(&observer->mutex);
     const struct policy_type *wanted = policy_at(observer->choice.policy);
-    bool differs = wanted != observer->policy;
+    bool differs = observer->automatic && wanted != observer->policy;
     pthread_mutex_unlock(&observer->mutex);
     return differs ? wanted : NULL;
 }
