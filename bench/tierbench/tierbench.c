@@ -1,5 +1,6 @@
 /* tierbench: measures eviction policies, the tier engine, and a running cluster. The first argument
  * names what to do. */
+#include "tierbench/base/results.h"
 #include "tierbench/replay/replay.h"
 #include "tierbench/run/run.h"
 #include "tierbench/simulate/simulate.h"
@@ -24,6 +25,7 @@ static void print_usage(FILE *out)
 
 int main(int argc, char **argv)
 {
+    results_begin(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "run") == 0) {
         return run_main(argc - 1, argv + 1);
     }

@@ -6,16 +6,30 @@
 #include <jansson.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 /* Keeps a copy of the command line and the time. main() calls it first, since getopt reorders the
  * arguments. */
 void results_begin(int argc, char **argv);
 
 /* Returns the member "about": command, version, command line, time, machine, and the seed of each
- * round. NULL if out of memory, like the next function. */
+ * round. NULL if out of memory, like the next functions. */
 json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds);
 
-/* Returns {"mean", "low", "high", "values"} for a figure of `n` rounds. */
+/* Returns {"mean", "low", "high", "values"} for a figure of `n` rounds that cannot be negative.
+ * The interval is cut at 0. */
 json_t *results_interval(const double *values, size_t n);
+
+/* The same for a share or a ratio. The interval is also cut at 1. */
+json_t *results_share_interval(const double *values, size_t n);
+
+/* Returns a JSON string, with U+FFFD for each byte that is not UTF-8. */
+json_t *results_text(const char *text);
+
+/* Appends a sentence to a JSON array, such as "findings". Cuts it at 1,000 bytes. */
+__attribute__((format(printf, 2, 3))) void results_say(json_t *sentences, const char *format, ...);
+
+/* Prints each sentence of a JSON array as a paragraph, with ? for control characters. */
+void results_print_sentences(FILE *out, const json_t *sentences);
 
 #endif

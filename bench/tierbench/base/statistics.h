@@ -12,7 +12,7 @@ struct interval {
     double mean, low, high;
 };
 
-/* `n` is at least 1. */
+/* `n` is from 1 to STATISTICS_ROUNDS_MAX, here and below. */
 struct interval statistics_interval(const double *values, size_t n);
 
 enum verdict {
@@ -22,8 +22,19 @@ enum verdict {
     VERDICT_HIGHER,
 };
 
-/* Judges b - a. `paired`: round i of both had the same load, and n_a equals n_b. */
+/* Judges b - a. `paired`: round i of both had the same load, and n_a equals n_b. Otherwise it uses
+ * Welch's test. Each side needs two rounds; with fewer the interval has no width. */
 enum verdict statistics_compare(const double *a, size_t n_a, const double *b, size_t n_b,
                                 bool paired, struct interval *ret_difference);
+
+/* The same for one of `n_comparisons` that are read together. The interval is wider (Bonferroni),
+ * so that the chance of any false alarm among them is at most 5 %. */
+enum verdict statistics_compare_among(const double *a, size_t n_a, const double *b, size_t n_b,
+                                      bool paired, size_t n_comparisons,
+                                      struct interval *ret_difference);
+
+/* Returns the value that Student's t exceeds, in either direction, with the chance `risk` (at most
+ * 0.25). `freedom` is from 1 to 2 * STATISTICS_ROUNDS_MAX and need not be whole. */
+double statistics_t(double risk, double freedom);
 
 #endif

@@ -93,6 +93,17 @@ char *text_utf8(const char *text)
     return copy;
 }
 
+void text_make_printable(char *text)
+{
+    for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++) {
+        if (c[0] == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0) { /* U+0080 to U+009F */
+            c[0] = c[1] = '?';
+        } else if (*c < ' ' || *c == 0x7f) {
+            *c = '?';
+        }
+    }
+}
+
 void text_wrap(FILE *out, size_t indent, const char *text)
 {
     size_t column = indent;

@@ -13,6 +13,9 @@ __attribute__((format(printf, 3, 4))) void text_format(char *text, size_t size, 
  * memory. */
 char *text_utf8(const char *text);
 
+/* Replaces each control character by ?, so that a terminal shows the text and does not obey it. */
+void text_make_printable(char *text);
+
 /* Ends the current line, of which `indent` columns are used, with this text. Continues on as many
  * lines as it needs, each of at most 80 columns. Breaks only at blanks. */
 void text_wrap(FILE *out, size_t indent, const char *text);
