@@ -3,6 +3,14 @@
 # All of tierbench but its main(): the other programs and the tests use parts of it.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS tierbench/*.c)
 list(FILTER sources EXCLUDE REGEX "/tierbench\\.c$")
+# The style sheet and the script of --report.
+foreach(kind css js)
+  set(input ${CMAKE_CURRENT_SOURCE_DIR}/tierbench/page/page.${kind})
+  add_custom_command(OUTPUT page_${kind}.c DEPENDS ${input} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM
+                     COMMAND ${CMAKE_COMMAND} -DINPUT=${input} -DNAME=page_${kind} -DOUTPUT=page_${kind}.c
+                             -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake)
+  list(APPEND sources ${CMAKE_CURRENT_BINARY_DIR}/page_${kind}.c)
+endforeach()
 add_library(benchlib STATIC ${sources})
 target_include_directories(benchlib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(benchlib PUBLIC tierkv_tiers Threads::Threads m PkgConfig::TIERKV_JANSSON

@@ -1,0 +1,100 @@
+/* See about.h. */
+#include "tierbench/page/about.h"
+
+#include "tierbench/page/member.h"
+
+static void write_sentences(struct page *page, const json_t *sentences)
+{
+    fputs("<ul>\n", page->out);
+    for (size_t i = 0; i < json_array_size(sentences); i++) {
+        const char *sentence = json_string_value(json_array_get(sentences, i));
+        if (sentence != NULL) {
+            html_element(page, "li", sentence);
+        }
+    }
+    fputs("</ul>\n", page->out);
+}
+
+void about_findings(struct page *page, const json_t *results)
+{
+    const json_t *findings = json_object_get(results, "findings");
+
+    if (json_array_size(findings) > 0) {
+        fputs("<section id=\"findings\"><h2>Findings</h2>\n", page->out);
+        write_sentences(page, findings);
+        fputs("</section>\n", page->out);
+    }
+}
+
+static void write_seeds(struct page *page, const json_t *seeds)
+{
+    if (!json_is_array(seeds)) {
+        return;
+    }
+    fputs("<div><dt>Seeds</dt><dd>", page->out);
+    for (size_t i = 0; i < json_array_size(seeds); i++) {
+        const json_t *seed = json_array_get(seeds, i);
+        fputs(i > 0 ? ", " : "", page->out);
+        if (json_is_string(seed)) {
+            html_text(page, json_string_value(seed));
+        } else if (json_is_integer(seed)) {
+            fprintf(page->out, "%llu", (unsigned long long)json_integer_value(seed));
+        } else {
+            fprintf(page->out, "%.0f", json_number_value(seed));
+        }
+    }
+    fputs(json_array_size(seeds) == 0 ? "none: nothing was random" : "", page->out);
+    fputs("</dd></div>\n", page->out);
+}
+
+void about_facts(struct page *page, const json_t *about)
+{
+    const json_t *machine = json_object_get(about, "machine");
+    const char *command_line = member_text(about, "command_line");
+
+    if (!json_is_object(about)) {
+        html_fact(page, "Command",
+                  "Not recorded. Release 0.1.0 saved no command line, seeds or machine.");
+        return;
+    }
+    fputs("<div><dt>Command</dt><dd>", page->out);
+    html_element(page, "code", command_line);
+    fputs("</dd></div>\n", page->out);
+    html_fact(page, "Version", member_text(about, "version"));
+    html_fact(page, "Started", member_text(about, "started"));
+    html_fact(page, "Rounds", number_text(member_number(about, "rounds"), UNIT_COUNT).text);
+    write_seeds(page, json_object_get(about, "seeds"));
+    html_fact(page, "Processor", member_text(machine, "processor"));
+    html_fact(page, "Cores", number_text(member_number(machine, "cores"), UNIT_COUNT).text);
+    html_fact(page, "Memory", number_text(member_number(machine, "memory_bytes"), UNIT_BYTES).text);
+    html_fact(page, "System", member_text(machine, "system"));
+}
+
+/* In JSON a < stands only in strings. Its escape keeps them from ending the element. */
+static int write_json(const char *bytes, size_t n, void *out)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (bytes[i] == '<') {
+            fputs("\\u003c", out);
+        } else {
+            fputc(bytes[i], out);
+        }
+    }
+    return 0;
+}
+
+void about_method(struct page *page, const json_t *results)
+{
+    const json_t *notes = json_object_get(results, "notes");
+
+    fputs("<section id=\"method\"><h2>Method</h2>\n", page->out);
+    if (json_array_size(notes) > 0) {
+        write_sentences(page, notes);
+    }
+    fputs("<dl class=\"about\">\n", page->out);
+    about_facts(page, json_object_get(results, "about"));
+    fputs("</dl>\n<script type=\"application/json\" id=\"results\">", page->out);
+    page->out_of_memory |= json_dump_callback(results, write_json, page->out,
+                                              JSON_COMPACT | JSON_REAL_PRECISION(15)) != 0;
+    fputs("</script></section>\n", page->out);
+}

@@ -1,0 +1,75 @@
+/* See html.h. Errors of the stream are found once, when the page is complete. */
+#include "tierbench/page/html.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void *html_allocate(struct page *page, size_t n, size_t size)
+{
+    void *memory = calloc(n > 0 ? n : 1, size);
+
+    page->out_of_memory |= memory == NULL;
+    return memory;
+}
+
+/* Returns the length of the control character at the start of a text, or 0 if there is none. */
+static size_t control_bytes(const unsigned char *text)
+{
+    if ((text[0] < ' ' && text[0] != '\n' && text[0] != '\t') || text[0] == 0x7f) {
+        return 1;
+    }
+    if (text[0] == 0xc2 && text[1] >= 0x80 && text[1] < 0xa0) {
+        return 2;
+    }
+    bool overrides = text[0] == 0xe2 && text[1] == 0x80 && text[2] >= 0xaa && text[2] <= 0xae;
+    bool isolates = text[0] == 0xe2 && text[1] == 0x81 && text[2] >= 0xa6 && text[2] <= 0xa9;
+    return overrides || isolates ? 3 : 0;
+}
+
+void html_text(struct page *page, const char *text)
+{
+    while (*text != '\0') {
+        size_t control = control_bytes((const unsigned char *)text);
+        if (control > 0) {
+            fputs("\xef\xbf\xbd", page->out);
+            text += control;
+        } else if (strchr("<>&\"'", *text) != NULL) {
+            fprintf(page->out, "&#%d;", *text++);
+        } else {
+            fputc(*text++, page->out);
+        }
+    }
+}
+
+void html_element(struct page *page, const char *tag, const char *text)
+{
+    fprintf(page->out, "<%s>", tag);
+    html_text(page, text);
+    fprintf(page->out, "</%.*s>", (int)strcspn(tag, " "), tag);
+}
+
+void html_fact(struct page *page, const char *term, const char *text)
+{
+    if (text[0] != '\0') {
+        fputs("<div>", page->out);
+        html_element(page, "dt", term);
+        html_element(page, "dd", text);
+        fputs("</div>\n", page->out);
+    }
+}
+
+void html_figure_begin(struct page *page, const char *title, const char *explanation)
+{
+    page->n_figures++;
+    fprintf(page->out, "<figure id=\"figure-%u\"><figcaption><b>Figure %u. ", page->n_figures,
+            page->n_figures);
+    html_text(page, title);
+    fputs(".</b> ", page->out);
+    html_text(page, explanation);
+    fputs("</figcaption>\n", page->out);
+}
+
+void html_figure_end(struct page *page)
+{
+    fputs("</figure>\n", page->out);
+}

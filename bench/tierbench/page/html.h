@@ -1,0 +1,34 @@
+/* The page while it is written, and its plain parts. One thread. */
+#ifndef TIERKV_BENCH_TIERBENCH_PAGE_HTML_H
+#define TIERKV_BENCH_TIERBENCH_PAGE_HTML_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdio.h>
+
+struct page {
+    FILE *out;
+    unsigned n_figures; /* So far */
+    bool out_of_memory; /* A part is missing, so that the page must not be used */
+};
+
+/* Returns `n` zeroed elements, which the caller frees. If out of memory, marks the page and returns
+ * NULL. */
+void *html_allocate(struct page *page, size_t n, size_t size);
+
+/* Writes UTF-8 so that it stays text, in an element and in a quoted attribute. Control characters
+ * become U+FFFD, also those that change the direction of writing. */
+void html_text(struct page *page, const char *text);
+
+/* Writes <tag>text</tag>. `tag` may go on with attributes. */
+void html_element(struct page *page, const char *tag, const char *text);
+
+/* Writes a term and its description into an open <dl>. Does nothing if `text` is empty. */
+void html_fact(struct page *page, const char *term, const char *text);
+
+/* Begins a numbered figure with its caption. */
+void html_figure_begin(struct page *page, const char *title, const char *explanation);
+
+void html_figure_end(struct page *page);
+
+#endif

@@ -1,0 +1,135 @@
+/* See number.h. No locale is set, so that the decimal mark is a point. */
+#include "tierbench/page/number.h"
+
+#include "tierbench/base/text.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define MINUS          "\xe2\x88\x92"
+#define NO_BREAK_SPACE "\xc2\xa0"
+#define TICK_DIGITS    6
+
+/* A number in the multiple of its unit that suits it. */
+struct scaled {
+    double value;
+    const char *suffix;
+};
+
+static struct scaled scale_by(double value, double step, const char *const *suffixes)
+{
+    while (value >= step && suffixes[1] != NULL) {
+        value /= step;
+        suffixes++;
+    }
+    return (struct scaled){value, suffixes[0]};
+}
+
+static struct scaled scale(double value, enum unit unit, bool tick)
+{
+    static const char *const bytes[] = {" B", " KiB", " MiB", " GiB", " TiB", " PiB", " EiB", NULL};
+    static const char *const times[] = {" µs", " ms", " s", NULL};
+    static const char *const thousands[] = {"", "k", "M", "G", "T", NULL};
+
+    switch (unit) {
+    case UNIT_BYTES:
+        return scale_by(value, 1024, bytes);
+    case UNIT_MICROSECONDS:
+        return scale_by(value, 1000, times);
+    case UNIT_SHARE:
+    case UNIT_CHANGE:
+        return (struct scaled){value * 100, " %"};
+    case UNIT_SECONDS:
+        return (struct scaled){value, " s"};
+    default:
+        return tick ? scale_by(value, 1000, thousands) : (struct scaled){value, ""};
+    }
+}
+
+/* Returns how many decimals show `digits` significant ones. */
+static int decimals_for(double value, int digits)
+{
+    return value > 0 ? (int)fmax(0, digits - 1 - floor(log10(value * (1 + 1e-9)))) : 0;
+}
+
+/* `value` is not negative. Groups the thousands. */
+static struct number digits_of(double value, int decimals, bool trims_zeros)
+{
+    struct number plain, grouped = {{0}};
+
+    if (value >= 1e15 || (value > 0 && value < 1e-7)) {
+        snprintf(plain.text, sizeof(plain.text), "%.3g", value);
+        return plain;
+    }
+    size_t length = (size_t)snprintf(plain.text, sizeof(plain.text), "%.*f", decimals, value);
+    size_t whole = strcspn(plain.text, "."), n = 0;
+    while (trims_zeros && length > whole && strchr("0.", plain.text[length - 1]) != NULL) {
+        length--;
+    }
+    for (size_t i = 0; i < length; i++) {
+        if (i > 0 && i < whole && (whole - i) % 3 == 0) {
+            grouped.text[n++] = ',';
+        }
+        grouped.text[n++] = plain.text[i];
+    }
+    return grouped;
+}
+
+static struct number format(double value, enum unit unit, bool tick)
+{
+    struct number number = {{0}};
+
+    if (!isfinite(value)) {
+        return number;
+    }
+    struct scaled scaled = scale(fabs(value), unit, tick);
+    int decimals = decimals_for(scaled.value, tick ? TICK_DIGITS : 3);
+    if (!tick && (unit == UNIT_SHARE || unit == UNIT_CHANGE)) {
+        decimals = (int)fmax(2, decimals_for(scaled.value, 1));
+    } else if (!tick && (unit == UNIT_COUNT || unit == UNIT_BYTES) && fabs(value) < 1024 &&
+               value == floor(value)) {
+        decimals = 0;
+    }
+    const char *sign = value < 0 ? MINUS : value > 0 && unit == UNIT_CHANGE ? "+" : "";
+    const char *suffix = tick && value == 0 && unit != UNIT_SHARE ? "" : scaled.suffix;
+    bool blank = suffix[0] == ' ';
+    text_format(number.text, sizeof(number.text), "%s%s%s%s", sign,
+                digits_of(scaled.value, decimals, tick).text, blank ? NO_BREAK_SPACE : "",
+                suffix + blank);
+    return number;
+}
+
+struct number number_text(double value, enum unit unit)
+{
+    return format(value, unit, false);
+}
+
+struct number number_tick(double value, enum unit unit)
+{
+    return format(value, unit, true);
+}
+
+const char *number_unit_name(enum unit unit)
+{
+    switch (unit) {
+    case UNIT_BYTES:
+        return "bytes";
+    case UNIT_MICROSECONDS:
+        return "µs";
+    case UNIT_SECONDS:
+        return "s";
+    default:
+        return "";
+    }
+}
+
+struct estimate estimate_exact(double value)
+{
+    return (struct estimate){value, value, value};
+}
+
+bool estimate_has_interval(struct estimate estimate)
+{
+    return estimate.low < estimate.high;
+}

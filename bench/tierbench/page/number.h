@@ -1,0 +1,40 @@
+/* Numbers as people read them. NAN stands for a number that is not known. */
+#ifndef TIERKV_BENCH_TIERBENCH_PAGE_NUMBER_H
+#define TIERKV_BENCH_TIERBENCH_PAGE_NUMBER_H
+
+#include <stdbool.h>
+
+enum unit {
+    UNIT_PLAIN,
+    UNIT_COUNT,
+    UNIT_BYTES,
+    UNIT_SHARE,  /* 1 is 100 % */
+    UNIT_CHANGE, /* A share with its sign */
+    UNIT_MICROSECONDS,
+    UNIT_SECONDS,
+};
+
+/* A mean, and its confidence interval. Without an interval all three are equal. */
+struct estimate {
+    double mean, low, high;
+};
+
+/* Returned by value, so that `.text` lives until the end of the caller's expression. */
+struct number {
+    char text[48];
+};
+
+/* Returns "12,345", "1.50 MiB" or "53.79 %"; an empty text for NAN. */
+struct number number_text(double value, enum unit unit);
+
+/* Returns the short form for a round number on an axis: "20k", "1.5 MiB" or "50 %". */
+struct number number_tick(double value, enum unit unit);
+
+/* Returns the unit of the bare number, such as "bytes"; an empty text if it has none. */
+const char *number_unit_name(enum unit unit);
+
+struct estimate estimate_exact(double value);
+
+bool estimate_has_interval(struct estimate estimate);
+
+#endif

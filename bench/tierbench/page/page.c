@@ -1,0 +1,129 @@
+/* See page.h. The page is made in memory, so that a failure there leaves an old file as it is. It
+ * is static HTML with inline SVG; page.js only adds sorting, copying and highlighting. */
+#include "tierbench/page/page.h"
+
+#include "tierbench/page/about.h"
+#include "tierbench/page/member.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* page.css and page.js, from cmake/embed.cmake. */
+extern const char page_css[], page_css_sha256[], page_js[], page_js_sha256[];
+
+struct command {
+    const char *name;
+    const char *member; /* By which its results are known: those of release 0.1.0 name no command */
+    const char *title;
+    const char *subject; /* The member that says what was measured */
+};
+
+static const struct command commands[] = {
+    {"compare", "rows", "Two results compared", "compared"},
+    {"simulate", "results", "Miss ratios of eviction policies", "trace"},
+    {"run", "policies", "Memory, SSD and disk under load", "load"},
+    {"replay", "statuses", "A cluster under load", "load"},
+};
+
+static int refuse(const char *path, const char *why)
+{
+    fprintf(stderr, "tierbench: cannot write the report %s: %s\n", path, why);
+    return -1;
+}
+
+int page_check(const char *path)
+{
+    struct stat status;
+    char folder[PATH_MAX];
+
+    if (stat(path, &status) == 0) {
+        if (S_ISDIR(status.st_mode)) {
+            return refuse(path, strerror(EISDIR));
+        }
+        return access(path, W_OK) == 0 ? 0 : refuse(path, strerror(errno));
+    }
+    if (errno != ENOENT || path[0] == '\0' || path[strlen(path) - 1] == '/') {
+        return refuse(path, strerror(errno));
+    }
+    snprintf(folder, sizeof(folder), "%s", path);
+    return access(dirname(folder), W_OK | X_OK) == 0 ? 0 : refuse(path, strerror(errno));
+}
+
+static const struct command *command_of(const json_t *results)
+{
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        const json_t *member = json_object_get(results, commands[i].member);
+        if (json_is_array(member) || json_is_object(member)) {
+            return &commands[i];
+        }
+    }
+    return NULL;
+}
+
+static void write_head(struct page *page, const struct command *command, const char *subject)
+{
+    fprintf(page->out,
+            "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
+            "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; "
+            "style-src 'sha256-%s'; script-src 'sha256-%s'; img-src data:; base-uri 'none'; "
+            "form-action 'none'\">\n"
+            "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
+            "<link rel=\"icon\" href=\"data:,\">\n<title>%s: ",
+            page_css_sha256, page_js_sha256, command->title);
+    html_text(page, subject);
+    fprintf(page->out, "</title>\n<style>%s</style></head>\n", page_css);
+}
+
+static void write_document(struct page *page, const struct command *command, const json_t *results)
+{
+    const char *subject = member_text(results, command->subject);
+
+    write_head(page, command, subject);
+    fprintf(page->out, "<body><main><header><p class=\"origin\">tierbench %s</p><h1>%s</h1>\n",
+            command->name, command->title);
+    html_element(page, "p class=\"subject\"", subject);
+    fputs("</header>\n", page->out);
+    about_findings(page, results);
+    about_method(page, results);
+    fprintf(page->out, "</main><script>%s</script></body></html>\n", page_js);
+}
+
+static int save(const char *path, const char *text, size_t size)
+{
+    FILE *file = fopen(path, "we");
+
+    if (file == NULL) {
+        return refuse(path, strerror(errno));
+    }
+    int error = fwrite(text, 1, size, file) == size ? 0 : errno;
+    if (fclose(file) != 0 && error == 0) {
+        error = errno;
+    }
+    return error == 0 ? 0 : refuse(path, strerror(error));
+}
+
+int page_write(const json_t *results, const char *path)
+{
+    const struct command *command = command_of(results);
+    char *text = NULL;
+    size_t size = 0;
+
+    if (command == NULL) {
+        return refuse(path, "these are no results of tierbench");
+    }
+    struct page page = {.out = open_memstream(&text, &size)};
+    if (page.out == NULL) {
+        return refuse(path, strerror(errno));
+    }
+    write_document(&page, command, results);
+    page.out_of_memory |= ferror(page.out) != 0;
+    page.out_of_memory |= fclose(page.out) != 0;
+    int error = page.out_of_memory ? refuse(path, strerror(ENOMEM)) : save(path, text, size);
+    free(text);
+    return error;
+}

@@ -1,0 +1,2 @@
+// Adds what the report does beyond reading.
+'use strict';

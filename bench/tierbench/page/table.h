@@ -1,0 +1,36 @@
+/* Writes a table: table_begin(), its columns, for each row table_row() and its cells, table_end().
+ * Cells keep their bare numbers, by which page.js sorts and which it copies. */
+#ifndef TIERKV_BENCH_TIERBENCH_PAGE_TABLE_H
+#define TIERKV_BENCH_TIERBENCH_PAGE_TABLE_H
+
+#include "tierbench/page/html.h"
+#include "tierbench/page/number.h"
+
+struct table {
+    struct page *page;
+    bool folded;
+    size_t n_rows;
+};
+
+/* A folded table shows only its title until the reader opens it. */
+struct table table_begin(struct page *page, const char *title, bool folded);
+
+/* Begins the folded table of the current figure. */
+struct table table_begin_numbers(struct page *page);
+
+void table_text_column(struct table *table, const char *name);
+
+void table_column(struct table *table, const char *name, enum unit unit);
+
+void table_row(struct table *table);
+
+void table_text(struct table *table, const char *text);
+
+void table_number(struct table *table, double value, enum unit unit);
+
+/* `best` emphasizes the cell. */
+void table_estimate(struct table *table, struct estimate estimate, enum unit unit, bool best);
+
+void table_end(struct table *table);
+
+#endif
