@@ -15,7 +15,8 @@ add_library(benchlib STATIC ${sources})
 target_include_directories(benchlib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(benchlib PUBLIC tierkv_tiers Threads::Threads m PkgConfig::TIERKV_JANSSON
                       PRIVATE ${CMAKE_DL_LIBS} PkgConfig::TIERKV_NGHTTP2
-                              PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
+                              PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD
+                              PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 add_executable(tierbench tierbench/tierbench.c)
 target_link_libraries(tierbench PRIVATE benchlib)
 if(TIERKV_INSTALL)

@@ -53,7 +53,7 @@ set(libs_http tierkv_api tierkv_http tierkv_raft)
 set(libs_api ${libs_http})
 # Its tests talk to small servers on libh2o.
 set(libs_client tierkv_client PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
-set(libs_bench benchlib PkgConfig::TIERKV_ZSTD)
+set(libs_bench benchlib PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 # State transfer's end is seen with the engine.
 set(libs_node tierkv_node tierkv_raft ${libs_tiers})
 set(libs_base tierkv_base)
