@@ -1,0 +1,32 @@
+/* Decompression of streams with zstd, gzip and xz, behind one table. */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_CODEC_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_CODEC_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* A step advances both `at`. */
+struct codec_buffers {
+    char *in_at, *in_end;
+    char *out_at, *out_end;
+    bool in_ended; /* No bytes follow in_end */
+};
+
+enum codec_result {
+    CODEC_INSIDE,   /* The data must not end here */
+    CODEC_COMPLETE, /* It may end here, or another frame may follow */
+    CODEC_DAMAGED,
+    CODEC_NO_MEMORY,
+};
+
+struct codec {
+    const char *name;
+    void *(*open)(void); /* Returns NULL if out of memory */
+    enum codec_result (*step)(void *stream, struct codec_buffers *buffers);
+    void (*close)(void *stream);
+};
+
+/* Returns the codec of data that begins with these bytes, or NULL. */
+const struct codec *codec_of(const char *bytes, size_t n);
+
+#endif

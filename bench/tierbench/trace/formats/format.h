@@ -1,0 +1,65 @@
+/* What a format of traces implements, and what it gets from the reader. */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_FORMAT_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_FORMAT_H
+
+#include "tierbench/trace/formats/input.h"
+#include "tierbench/trace/reader.h"
+
+/* Bytes in the window of the input, without a NUL behind them. */
+struct text {
+    const char *bytes;
+    size_t length;
+};
+
+struct parser {
+    struct input input;
+    struct trace_traits traits;
+    void *state;         /* The format's own; zeros at first */
+    bool named;          /* The user has named the format, so that it need not look plausible */
+    const char *columns; /* Of --columns, or NULL; valid only during start() */
+
+    struct text line; /* The line being parsed, without its end */
+    uint64_t line_number;
+    bool line_is_open; /* The file ends inside it */
+
+    const char *path;
+    char *error_text;
+    size_t error_text_size;
+};
+
+struct trace_format {
+    const char *name;
+    size_t state_bytes;
+    struct trace_traits traits; /* Only the flags count. start() may change them */
+    /* Does the file look like this format? `head` is its beginning: 128 KiB, if it has so much.
+     * Optional. */
+    bool (*recognises)(struct text head);
+    /* Reads what precedes the requests. Returns 0 or -1. Optional. */
+    int (*start)(struct parser *parser);
+    /* As trace_reader_next(); `n` is not 0. */
+    long (*read)(struct parser *parser, struct trace_record *ret_records, size_t n);
+};
+
+extern const struct trace_format format_oracle_general, format_plain;
+
+/* These write the sentence for the user and return -1. The second adds the number and the text of
+ * the current line. `advice` follows that, and may be NULL. */
+__attribute__((cold, format(printf, 2, 3))) int parser_fail(struct parser *parser,
+                                                            const char *format, ...);
+__attribute__((cold)) int parser_fail_at_line(struct parser *parser, const char *why,
+                                              const char *advice);
+
+/* input_fill(), with the sentence for the user if it fails. */
+int parser_fill(struct parser *parser);
+
+/* Makes the hash of a key that is a number. No two numbers get the same. The constants are those of
+ * SplitMix64 (Steele, Lea, Flood 2014). */
+static inline uint64_t hash_of_number(uint64_t number)
+{
+    number += 0x9e3779b97f4a7c15;
+    number = (number ^ (number >> 30)) * 0xbf58476d1ce4e5b9;
+    number = (number ^ (number >> 27)) * 0x94d049bb133111eb;
+    return number ^ (number >> 31);
+}
+
+#endif

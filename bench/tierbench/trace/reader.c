@@ -1,0 +1,136 @@
+/* Opens a trace, chooses its format, and passes on the records of that format. The user's choice
+ * comes first, then the first format of the table that recognises the beginning of the file. A file
+ * that none recognises is read as plain, which refuses its first odd line. */
+#include "tierbench/trace/reader.h"
+
+#include "tierbench/trace/formats/format.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static const struct trace_format *const formats[] = {&format_oracle_general, &format_plain};
+#define N_FORMATS (sizeof(formats) / sizeof(formats[0]))
+
+const char trace_reader_help[] =
+    "Traces are recognised by their content: plain (KEY [SIZE [r|w|d]] on each line) and\n"
+    "oracleGeneral. They may be compressed with zstd, gzip or xz. - is standard input.\n";
+
+struct trace_reader {
+    struct parser parser;
+    const struct trace_format *format;
+    bool has_records, failed;
+};
+
+static const struct trace_format *format_by_name(struct parser *parser, const char *name)
+{
+    char names[200] = "";
+
+    for (size_t i = 0, used = 0; i < N_FORMATS && used < sizeof(names); i++) {
+        if (strcasecmp(name, formats[i]->name) == 0) {
+            return formats[i];
+        }
+        used += (size_t)snprintf(names + used, sizeof(names) - used, "%s%s", i > 0 ? ", " : "",
+                                 formats[i]->name);
+    }
+    parser_fail(parser, "--trace-format %s is none of %s", name, names);
+    return NULL;
+}
+
+static const struct trace_format *format_by_content(const struct input *input)
+{
+    struct text head = {input->at, (size_t)(input->end - input->at)};
+
+    for (size_t i = 0; i < N_FORMATS; i++) {
+        if (formats[i]->recognises != NULL && formats[i]->recognises(head)) {
+            return formats[i];
+        }
+    }
+    return &format_plain;
+}
+
+static bool is_given(const char *option)
+{
+    return option != NULL && *option != '\0';
+}
+
+static int reader_start(struct trace_reader *reader, const struct trace_reader_options *options)
+{
+    struct parser *parser = &reader->parser;
+    struct input *input = &parser->input;
+
+    parser->columns = is_given(options->columns) ? options->columns : NULL;
+    parser->named = is_given(options->format) && strcasecmp(options->format, "auto") != 0;
+    if (parser->named && (reader->format = format_by_name(parser, options->format)) == NULL) {
+        return -1;
+    }
+    if (input_open(input, parser->path) != 0) {
+        return parser_fail(parser, "%s", input->why);
+    }
+    if (input->end - input->at >= 3 && memcmp(input->at, "\xef\xbb\xbf", 3) == 0) {
+        input->at += 3; /* The byte order mark of UTF-8 */
+    }
+    if (input->at == input->end) {
+        return parser_fail(parser, "the file is empty");
+    }
+    if (reader->format == NULL) {
+        reader->format = format_by_content(input);
+    }
+    parser->traits = reader->format->traits;
+    parser->traits.format = reader->format->name;
+    parser->traits.sample_share = 1;
+    parser->state = calloc(1, reader->format->state_bytes);
+    if (parser->state == NULL) {
+        return parser_fail(parser, "out of memory");
+    }
+    return reader->format->start == NULL ? 0 : reader->format->start(parser);
+}
+
+struct trace_reader *trace_reader_open(const char *path, const struct trace_reader_options *options,
+                                       char *error_text, size_t error_text_size)
+{
+    static const struct trace_reader_options none;
+    struct trace_reader *reader = calloc(1, sizeof(*reader));
+
+    if (reader == NULL) {
+        snprintf(error_text, error_text_size, "%s: out of memory", path);
+        return NULL;
+    }
+    reader->parser.path = path;
+    reader->parser.error_text = error_text;
+    reader->parser.error_text_size = error_text_size;
+    if (reader_start(reader, options == NULL ? &none : options) != 0) {
+        trace_reader_close(reader);
+        return NULL;
+    }
+    return reader;
+}
+
+const struct trace_traits *trace_reader_traits(const struct trace_reader *reader)
+{
+    return &reader->parser.traits;
+}
+
+long trace_reader_next(struct trace_reader *reader, struct trace_record *ret_records, size_t n)
+{
+    if (reader->failed || n == 0) {
+        return reader->failed ? -1 : 0;
+    }
+    long result = reader->format->read(&reader->parser, ret_records, n);
+    if (result == 0 && !reader->has_records) {
+        result = parser_fail(&reader->parser, "the trace is empty: it has no requests");
+    }
+    reader->has_records = true;
+    reader->failed = result < 0;
+    return result;
+}
+
+void trace_reader_close(struct trace_reader *reader)
+{
+    if (reader != NULL) {
+        input_close(&reader->parser.input);
+        free(reader->parser.state);
+        free(reader);
+    }
+}
