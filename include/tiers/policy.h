@@ -7,6 +7,30 @@
  * `victim` only names an entry; the owner then removes it. If an entry must not be evicted for a
  * while, the owner takes it out with `remove`, and puts it back with `insert`.
  *
+ * A policy promises:
+ * - It keeps all state in its instance. Several instances run at once, in several threads.
+ * - It holds a node from `insert` to `remove`. `list` is not 0 during that time, and 0 afterwards.
+ * - It never changes `key_hash` or `size`, and never touches a node that it does not hold.
+ * - `victim` names a node that this instance holds. It returns NULL only if there is none.
+ * - Every function returns. None can fail except `create`.
+ *
+ * The owner promises:
+ * - A held node stays at its address. After `remove` the owner may free it, or use it for any key.
+ * - `hit` and `remove` get only held nodes. `insert` gets only nodes that are not held; their links
+ *   and `mark` may have any value.
+ * - Between `prepare` and its `insert`, it calls only `victim`, `remove`, `bytes` and `resize`. An
+ *   `insert` may also come without `prepare`.
+ *
+ * The owner does not promise:
+ * - That it removes the node that `victim` has named. It may ask again, also with no entry inside.
+ * - That the entries fill the capacity before it asks for a victim, or that they never exceed it.
+ *   The owner decides when to evict. The capacity only helps to size queues, and may be 0.
+ * - That it tells of a hit at once. But hits keep their order, and come before the next `prepare`,
+ *   `insert`, `remove`, `victim` or `resize`.
+ * - That two keys have different values of `key_hash`.
+ *
+ * docs/own-policy.md has an example.
+ *
  * The names here begin with `policy`. If your program has such names too, define
  * TIERS_POLICY_PREFIXED before the include. Then they all begin with `tiers_policy`.
  */
@@ -105,7 +129,8 @@ extern const struct policy_type tiers_policy_auto;
  * its name must stay valid and unchanged until the process ends. No other thread may use the
  * library during the call. The engine trusts the policy: it does not check the contract.
  *
- * tiers_policy_at, tiers_curve and the option "auto" keep to the built-in policies.
+ * tiers_policy_at, tiers_curve and the option "auto" keep to the built-in policies. For a registered
+ * one, tiers_cost_measure uses the curve of "lru".
  *
  * True also if this very `type` is known already. False: its name or a required function is
  * missing, the name is taken or is "auto", or TIERS_POLICY_REGISTERED_MAX are registered. */

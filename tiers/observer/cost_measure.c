@@ -49,13 +49,13 @@ static double best_hit_rate(const struct tiers_curve *curve, size_t point)
     return best;
 }
 
-/* The index of the current policy's curve. */
+/* The index of the current policy's curve. A registered policy has none, and gets that of lru. */
 static size_t policy_row(const struct tiers_curve *curve, const char *name)
 {
-    size_t i = 0;
+    size_t i = curve->n_policies - 1;
 
-    while (i + 1 < curve->n_policies && strcmp(curve->policies[i].name, name) != 0) {
-        i++;
+    while (i > 0 && strcmp(curve->policies[i].name, name) != 0) {
+        i--;
     }
     return i;
 }

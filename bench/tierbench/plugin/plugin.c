@@ -2,6 +2,9 @@
  * mislead: it calls a library for another processor "No such file". Main thread. */
 #include "tierbench/plugin/plugin.h"
 
+#include "tierbench/plugin/guard.h"
+#include "tierbench/plugin/watch.h"
+
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -20,11 +23,12 @@
 
 struct library {
     void *handle;
-    char path[PATH_MAX]; /* As the user wrote it, without control characters */
-    const struct policy_type *type;
+    char path[PATH_MAX];            /* As the user wrote it, without control characters */
+    const struct policy_type *type; /* With its guard */
 };
 
-static struct library libraries[TIERS_POLICY_REGISTERED_MAX];
+/* The one after the last is the library that is being loaded. */
+static struct library libraries[GUARDS_MAX + 1];
 static size_t n_libraries;
 
 bool plugin_is_path(const char *word)
@@ -192,29 +196,47 @@ static const struct policy_type *policy_of(const struct library *library)
     return type;
 }
 
-const struct policy_type *plugin_load(const char *path)
+/* Fills in a library that has only its path. Returns it, or the same library as loaded before, or
+ * NULL after a message. */
+static const struct library *library_load(struct library *library, const char *path)
 {
-    struct library library = {0};
-
-    snprintf(library.path, sizeof(library.path), "%s", path);
-    mask_controls(library.path);
-    library.handle = file_open(&library, path);
-    if (library.handle == NULL) {
+    library->handle = file_open(library, path);
+    if (library->handle == NULL) {
         return NULL;
     }
     for (size_t i = 0; i < n_libraries; i++) {
-        if (libraries[i].handle == library.handle) {
-            return libraries[i].type;
+        if (libraries[i].handle == library->handle) {
+            return &libraries[i];
         }
     }
-    library.type = policy_of(&library);
-    if (library.type == NULL) {
+    const struct policy_type *type = policy_of(library);
+    if (type == NULL) {
         return NULL;
     }
-    if (!tiers_policy_register(library.type)) {
-        refuse(&library, "at most %d libraries can be loaded", TIERS_POLICY_REGISTERED_MAX);
+    library->type = n_libraries < GUARDS_MAX ? guard_new(type, library->path) : NULL;
+    if (!tiers_policy_register(library->type)) {
+        refuse(library, "at most %d libraries can be loaded", GUARDS_MAX);
         return NULL;
     }
-    libraries[n_libraries++] = library;
-    return library.type;
+    n_libraries++;
+    return library;
+}
+
+const struct policy_type *plugin_load(const char *path)
+{
+    static struct watch_site site = {.function = "loading the library"};
+    struct library *library = &libraries[n_libraries];
+
+    if (!watch_install()) {
+        return NULL;
+    }
+    snprintf(library->path, sizeof(library->path), "%s", path);
+    mask_controls(library->path);
+    /* Its constructors run now, and its pointers may be wild. */
+    site.subject = library->path;
+    watch_enter(&site);
+    const struct library *loaded = library_load(library, path);
+    watch_leave();
+    watch_thread_end();
+    return loaded != NULL ? loaded->type : NULL;
 }

@@ -4,7 +4,7 @@
 
 #include "tiers/policy.h"
 
-/* Whether a word of --policy names a file instead of a built-in policy. */
+/* Whether a word of --policy names a file instead of a built-in policy: it has a dot or a slash. */
 bool plugin_is_path(const char *word);
 
 /* Loads the library, and makes its policy known to policy_find() and so to the engine. Returns the
@@ -13,7 +13,7 @@ bool plugin_is_path(const char *word);
  *
  * The result checks each call against the contract of tiers/policy.h. If the policy breaks it,
  * crashes or hangs, one line on stderr names the policy, the function and the rule. Then the
- * process ends with status 1. */
+ * process ends with status 1. The same holds for the constructors of the library. */
 const struct policy_type *plugin_load(const char *path);
 
 #endif

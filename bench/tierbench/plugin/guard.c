@@ -1,0 +1,266 @@
+/* See guard.h. A call is checked on the node that it is about. If the policy damages another node,
+ * that shows when that node is named or removed. Threads: the same as for any policy. */
+#include "tierbench/plugin/guard.h"
+
+#include "tierbench/plugin/held.h"
+#include "tierbench/plugin/watch.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define CACHE_LINE_BYTES 64
+/* No machine has so much memory. A count that went below 0 has. */
+#define BYTES_MAX (UINT64_C(1) << 48)
+
+#define FUNCTIONS(X)                                                                               \
+    X(create)                                                                                      \
+    X(destroy) X(insert) X(hit) X(remove) X(victim) X(prepare) X(admits) X(resize) X(bytes)
+
+struct guard {
+    struct policy_type inner;
+    struct policy_type outer;
+#define X(function) struct watch_site function;
+    FUNCTIONS(X)
+#undef X
+    char name[64];
+    char subject[PATH_MAX + 128];
+};
+
+/* Instances of different threads share no line of the processor's cache. */
+struct policy {
+    _Alignas(CACHE_LINE_BYTES) const struct guard *guard;
+    struct policy *inner;
+    struct held held;
+};
+
+static struct guard guards[GUARDS_MAX];
+static size_t n_guards;
+
+/* ---- Rules ---- */
+
+static void check_unchanged(const struct watch_site *site, const struct policy_node *node,
+                            uint64_t key_hash, uint32_t size)
+{
+    if (node->key_hash != key_hash || node->size != size) {
+        watch_fail(site, "changed node->%s; a policy must only read it",
+                   node->size != size ? "size" : "key_hash");
+    }
+}
+
+static void check_listed(const struct watch_site *site, const struct policy_node *node)
+{
+    if (node->list == 0) {
+        watch_fail(site, "left node->list at 0; it must not be 0 while the policy holds the entry");
+    }
+}
+
+static void check_sealed(const struct watch_site *site, enum held_state state)
+{
+    if (state == HELD_CHANGED) {
+        watch_fail(site, "met an entry whose size or key_hash has changed since insert; a policy "
+                         "must only read them");
+    }
+}
+
+/* ---- The functions of a policy ---- */
+
+static struct policy *guard_create(const struct guard *guard, uint64_t capacity)
+{
+    struct policy *policy = aligned_alloc(_Alignof(struct policy), sizeof(*policy));
+
+    if (policy == NULL || !held_open(&policy->held)) {
+        free(policy);
+        return NULL;
+    }
+    policy->guard = guard;
+    watch_suspect(guard->subject);
+    watch_enter(&guard->create);
+    policy->inner = guard->inner.create(capacity);
+    watch_leave();
+    if (policy->inner == NULL) {
+        watch_fail(&guard->create,
+                   "returned NULL for a capacity of %" PRIu64
+                   "; it must return an instance unless memory has run out",
+                   capacity);
+    }
+    return policy;
+}
+
+static void guard_destroy(struct policy *policy)
+{
+    watch_enter(&policy->guard->destroy);
+    policy->guard->inner.destroy(policy->inner);
+    watch_leave();
+    held_close(&policy->held);
+    free(policy);
+}
+
+static void guard_insert(struct policy *policy, struct policy_node *node)
+{
+    const struct guard *guard = policy->guard;
+    uint64_t key_hash = node->key_hash;
+    uint32_t size = node->size;
+    int error = held_add(&policy->held, node);
+
+    if (error == -EEXIST) {
+        watch_fail(&guard->insert, "got an entry that the policy holds already, since an earlier "
+                                   "call has set its node->list to 0");
+    }
+    if (error != 0) {
+        watch_fail(&guard->insert, "cannot be checked: tierbench is out of memory");
+    }
+    watch_enter(&guard->insert);
+    guard->inner.insert(policy->inner, node);
+    watch_leave();
+    check_unchanged(&guard->insert, node, key_hash, size);
+    check_listed(&guard->insert, node);
+}
+
+static void guard_hit(struct policy *policy, struct policy_node *node)
+{
+    const struct guard *guard = policy->guard;
+    uint64_t key_hash = node->key_hash;
+    uint32_t size = node->size;
+
+    watch_enter(&guard->hit);
+    guard->inner.hit(policy->inner, node);
+    watch_leave();
+    check_unchanged(&guard->hit, node, key_hash, size);
+    check_listed(&guard->hit, node);
+}
+
+static void guard_remove(struct policy *policy, struct policy_node *node, bool evicted)
+{
+    const struct guard *guard = policy->guard;
+    uint64_t key_hash = node->key_hash;
+    uint32_t size = node->size;
+    enum held_state state = held_remove(&policy->held, node);
+
+    if (state == HELD_ABSENT) {
+        watch_fail(&guard->remove, "got an entry that has left already, since an earlier call has "
+                                   "written to its node after remove");
+    }
+    check_sealed(&guard->remove, state);
+    watch_enter(&guard->remove);
+    guard->inner.remove(policy->inner, node, evicted);
+    watch_leave();
+    check_unchanged(&guard->remove, node, key_hash, size);
+    if (node->list != 0) {
+        watch_fail(&guard->remove, "left node->list at %u; it must be 0 after remove", node->list);
+    }
+}
+
+static struct policy_node *guard_victim(struct policy *policy)
+{
+    const struct guard *guard = policy->guard;
+
+    watch_enter(&guard->victim);
+    struct policy_node *node = guard->inner.victim(policy->inner);
+    watch_leave();
+    if (node == NULL) {
+        if (policy->held.n > 0) {
+            watch_fail(&guard->victim,
+                       "returned NULL, but must name an entry while the policy holds any; it "
+                       "holds %zu",
+                       policy->held.n);
+        }
+        return NULL;
+    }
+    enum held_state state = held_find(&policy->held, node);
+    if (state == HELD_ABSENT) {
+        watch_fail(&guard->victim, "returned a node that this instance does not hold: one that was "
+                                   "removed, one of another instance, or no entry at all");
+    }
+    check_sealed(&guard->victim, state);
+    check_listed(&guard->victim, node);
+    return node;
+}
+
+static void guard_prepare(struct policy *policy, uint64_t key_hash, uint32_t size)
+{
+    watch_enter(&policy->guard->prepare);
+    policy->guard->inner.prepare(policy->inner, key_hash, size);
+    watch_leave();
+}
+
+static bool guard_admits(const struct policy *policy, uint32_t size)
+{
+    watch_enter(&policy->guard->admits);
+    bool admits = policy->guard->inner.admits(policy->inner, size);
+    watch_leave();
+    return admits;
+}
+
+static void guard_resize(struct policy *policy, uint64_t capacity)
+{
+    watch_enter(&policy->guard->resize);
+    policy->guard->inner.resize(policy->inner, capacity);
+    watch_leave();
+}
+
+/* The guard's own memory is left out, so that the policy has as much room as a built-in one. */
+static size_t guard_bytes(const struct policy *policy)
+{
+    watch_enter(&policy->guard->bytes);
+    size_t bytes = policy->guard->inner.bytes(policy->inner);
+    watch_leave();
+    if (bytes > BYTES_MAX) {
+        watch_fail(&policy->guard->bytes, "returned %zu; it must return the memory in use", bytes);
+    }
+    return bytes;
+}
+
+/* ---- Making a guard ---- */
+
+/* `create` has no parameter that could tell the guards apart. So each has its own function. */
+#define NUMBERS(X)                                                                                 \
+    X(0) X(1) X(2) X(3) X(4) X(5) X(6) X(7) X(8) X(9) X(10) X(11) X(12) X(13) X(14) X(15)
+
+#define X(i)                                                                                       \
+    static struct policy *guard_create_##i(uint64_t capacity)                                      \
+    {                                                                                              \
+        return guard_create(&guards[i], capacity);                                                 \
+    }
+NUMBERS(X)
+#undef X
+
+static struct policy *(*const creates[])(uint64_t capacity) = {
+#define X(i) guard_create_##i,
+    NUMBERS(X)
+#undef X
+};
+_Static_assert(sizeof(creates) / sizeof(creates[0]) == GUARDS_MAX, "one for each guard");
+
+const struct policy_type *guard_new(const struct policy_type *type, const char *path)
+{
+    assert(n_guards < GUARDS_MAX);
+    struct guard *guard = &guards[n_guards];
+
+    snprintf(guard->name, sizeof(guard->name), "%s", type->name);
+    snprintf(guard->subject, sizeof(guard->subject), "%s: policy %s", path, type->name);
+#define X(function) guard->function = (struct watch_site){guard->subject, #function};
+    FUNCTIONS(X)
+#undef X
+    guard->inner = *type;
+    guard->outer = (struct policy_type){
+        .name = guard->name,
+        .create = creates[n_guards],
+        .destroy = guard_destroy,
+        .insert = guard_insert,
+        .hit = guard_hit,
+        .remove = guard_remove,
+        .victim = guard_victim,
+        .prepare = type->prepare != NULL ? guard_prepare : NULL,
+        .admits = type->admits != NULL ? guard_admits : NULL,
+        .resize = type->resize != NULL ? guard_resize : NULL,
+        .bytes = type->bytes != NULL ? guard_bytes : NULL,
+        .bytes_per_entry = type->bytes_per_entry,
+        .tolerates_late_hits = type->tolerates_late_hits,
+    };
+    n_guards++;
+    return &guard->outer;
+}

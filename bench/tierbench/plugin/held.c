@@ -1,0 +1,108 @@
+/* See held.h. Open addressing with linear probing, at most half full. */
+#include "tierbench/plugin/held.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#define SLOTS_MIN    64
+#define ADDRESS_MASK ((UINT64_C(1) << 48) - 1)
+#define MULTIPLIER   UINT64_C(0x9e3779b97f4a7c15)
+
+static uint64_t sealed(const struct policy_node *node)
+{
+    uint64_t mixed = (node->key_hash * MULTIPLIER + node->size) * MULTIPLIER;
+
+    return (mixed & ~ADDRESS_MASK) | (uintptr_t)node;
+}
+
+static size_t home_of(const struct held *held, uint64_t address)
+{
+    return (size_t)(address * MULTIPLIER >> __builtin_clzll(held->mask));
+}
+
+/* The slot that has the address, or else the empty slot where it belongs. */
+static size_t slot_of(const struct held *held, uint64_t address)
+{
+    size_t i = home_of(held, address);
+
+    while (held->slots[i] != 0 && (held->slots[i] & ADDRESS_MASK) != address) {
+        i = (i + 1) & held->mask;
+    }
+    return i;
+}
+
+bool held_open(struct held *held)
+{
+    *held = (struct held){.slots = calloc(SLOTS_MIN, sizeof(*held->slots)), .mask = SLOTS_MIN - 1};
+    return held->slots != NULL;
+}
+
+void held_close(struct held *held)
+{
+    free(held->slots);
+}
+
+static bool grow(struct held *held)
+{
+    struct held larger = {.mask = 2 * held->mask + 1, .n = held->n};
+
+    larger.slots = calloc(larger.mask + 1, sizeof(*larger.slots));
+    if (larger.slots == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i <= held->mask; i++) {
+        if (held->slots[i] != 0) {
+            larger.slots[slot_of(&larger, held->slots[i] & ADDRESS_MASK)] = held->slots[i];
+        }
+    }
+    free(held->slots);
+    *held = larger;
+    return true;
+}
+
+int held_add(struct held *held, const struct policy_node *node)
+{
+    assert(((uintptr_t)node & ~ADDRESS_MASK) == 0);
+    if (2 * held->n > held->mask && !grow(held)) {
+        return -ENOMEM;
+    }
+    size_t i = slot_of(held, (uintptr_t)node);
+    if (held->slots[i] != 0) {
+        return -EEXIST;
+    }
+    held->slots[i] = sealed(node);
+    held->n++;
+    return 0;
+}
+
+static enum held_state state_of(uint64_t slot, const struct policy_node *node)
+{
+    return slot == 0 ? HELD_ABSENT : slot == sealed(node) ? HELD_INTACT : HELD_CHANGED;
+}
+
+enum held_state held_find(const struct held *held, const struct policy_node *node)
+{
+    return state_of(held->slots[slot_of(held, (uintptr_t)node)], node);
+}
+
+enum held_state held_remove(struct held *held, const struct policy_node *node)
+{
+    size_t gap = slot_of(held, (uintptr_t)node);
+    enum held_state state = state_of(held->slots[gap], node);
+
+    if (state == HELD_ABSENT) {
+        return state;
+    }
+    /* A search stops at an empty slot. So later nodes whose search passes the gap move into it. */
+    for (size_t i = (gap + 1) & held->mask; held->slots[i] != 0; i = (i + 1) & held->mask) {
+        size_t home = home_of(held, held->slots[i] & ADDRESS_MASK);
+        if (((i - home) & held->mask) >= ((i - gap) & held->mask)) {
+            held->slots[gap] = held->slots[i];
+            gap = i;
+        }
+    }
+    held->slots[gap] = 0;
+    held->n--;
+    return state;
+}

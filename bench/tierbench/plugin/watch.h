@@ -1,0 +1,64 @@
+/* Watches calls into the user's code. If a call crashes, hangs, or ends its thread or the process,
+ * one line on stderr names the call. Then the process ends with status 1.
+ *
+ * Any thread may make such calls, also in a forked process. They cost three stores each. */
+#ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_WATCH_H
+#define TIERKV_BENCH_TIERBENCH_PLUGIN_WATCH_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The variable of the environment that sets how long a call may take. */
+#define WATCH_LIMIT_VARIABLE "TIERBENCH_POLICY_SECONDS"
+
+/* How messages name a call. */
+struct watch_site {
+    const char *subject;  /* "./mine.so: policy mine" */
+    const char *function; /* "victim" */
+};
+
+/* What a thread is doing. Only the thread itself writes it. */
+struct watch_calls {
+    _Atomic(const struct watch_site *) site; /* NULL: it runs our own code */
+    _Atomic uint64_t n;                      /* Calls begun. 0: the thread is not watched yet */
+};
+
+extern _Thread_local struct watch_calls watch_calls __attribute__((tls_model("initial-exec")));
+
+/* Installs the handlers, once. Call it before any thread starts. False after a message. */
+bool watch_install(void);
+
+/* Only for watch_enter. */
+void watch_thread_begin(const struct watch_site *site);
+
+/* Begins a call. `site` stays valid until the process ends. */
+static inline void watch_enter(const struct watch_site *site)
+{
+    uint64_t n = atomic_load_explicit(&watch_calls.n, memory_order_relaxed);
+
+    if (__builtin_expect(n == 0, false)) {
+        watch_thread_begin(site);
+    }
+    atomic_store_explicit(&watch_calls.n, n + 1, memory_order_relaxed);
+    atomic_store_explicit(&watch_calls.site, site, memory_order_release);
+}
+
+static inline void watch_leave(void)
+{
+    atomic_store_explicit(&watch_calls.site, NULL, memory_order_relaxed);
+}
+
+/* Stops watching the calling thread until its next call. If no other thread is watched, the
+ * watchdog's thread ends too, so that the process can fork safely. */
+void watch_thread_end(void);
+
+/* From now on, a crash outside of all calls names `subject` too: it may have damaged memory. */
+void watch_suspect(const char *subject);
+
+/* Prints the site and the rule, and ends the process. If several threads fail, only one prints. */
+__attribute__((format(printf, 2, 3), cold)) _Noreturn void watch_fail(const struct watch_site *site,
+                                                                      const char *format, ...);
+
+#endif
