@@ -19,6 +19,8 @@ target_link_libraries(benchlib PUBLIC tierkv_tiers Threads::Threads m PkgConfig:
                               PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 add_executable(tierbench tierbench/tierbench.c)
 target_link_libraries(tierbench PRIVATE benchlib)
+# The library of a policy may call the functions of tiers/policy.h.
+target_link_options(tierbench PRIVATE "LINKER:--export-dynamic-symbol=tiers_policy_*")
 if(TIERKV_INSTALL)
   install(TARGETS tierbench)
 endif()
