@@ -67,3 +67,13 @@ uint64_t latency_quantile_ns(const struct latency *latency, double share)
     }
     return 0;
 }
+
+double latency_quantile_us(const struct latency *latency, double share)
+{
+    return (double)latency_quantile_ns(latency, share) / 1000;
+}
+
+double latency_mean_us(const struct latency *latency)
+{
+    return latency->count > 0 ? (double)latency->sum_ns / (double)latency->count / 1000 : 0;
+}

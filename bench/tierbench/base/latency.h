@@ -22,4 +22,8 @@ void latency_merge(struct latency *into, const struct latency *from);
  * of a bucket at most. The result never exceeds the longest sample, and is 0 without samples. */
 uint64_t latency_quantile_ns(const struct latency *latency, double share);
 
+/* The same, and the mean, in microseconds. */
+double latency_quantile_us(const struct latency *latency, double share);
+double latency_mean_us(const struct latency *latency);
+
 #endif

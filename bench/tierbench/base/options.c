@@ -70,6 +70,19 @@ int options_bytes(const char *text, uint64_t *ret_bytes)
     return 0;
 }
 
+/* The first text of the user replaces the default. Returns false if the list is full. */
+static bool set_list(const struct option_entry *entry, struct option_list *list, const char *text)
+{
+    if (text == entry->text_default || list->texts[0] == entry->text_default) {
+        list->n = 0;
+    }
+    if (list->n == OPTION_LIST_MAX) {
+        return false;
+    }
+    list->texts[list->n++] = text;
+    return true;
+}
+
 static bool set_field(const struct option_entry *entry, void *options, const char *text)
 {
     void *field = (char *)options + entry->offset;
@@ -81,6 +94,8 @@ static bool set_field(const struct option_entry *entry, void *options, const cha
     case OPTION_text:
         *(const char **)field = text;
         return true;
+    case OPTION_list:
+        return set_list(entry, field, text);
     case OPTION_real:
         value = strtod(text, &end);
         if (end == text || *end != '\0' || !(value >= entry->least && value <= entry->most)) {
@@ -126,8 +141,24 @@ int options_choose(const char *option, const char *text, const char *const *word
     return options_refuse(option, text, why);
 }
 
+static int refuse_value(const struct option_entry *entry, const char *name, const char *text)
+{
+    char why[HELP_BYTES] = "given too often";
+
+    if (entry->type != OPTION_list) {
+        snprintf(why, sizeof(why), "must be from %g to %g", entry->least, entry->most);
+    }
+    return options_refuse(name, text, why);
+}
+
 int options_parse(const struct option_table *table, void *options, int argc, char **argv,
                   const char **ret_argument)
+{
+    return options_parse_arguments(table, options, argc, argv, ret_argument, ret_argument != NULL);
+}
+
+int options_parse_arguments(const struct option_table *table, void *options, int argc, char **argv,
+                            const char **ret_arguments, size_t n_arguments)
 {
     char names[OPTIONS_MAX][NAME_BYTES];
     struct option flags[OPTIONS_MAX + 2] = {{"help", no_argument, NULL, 'h'}};
@@ -150,14 +181,11 @@ int options_parse(const struct option_table *table, void *options, int argc, cha
             return -1; /* getopt has printed the mistake */
         }
         if (!set_field(&table->entries[index - 1], options, optarg)) {
-            char why[HELP_BYTES];
-            snprintf(why, sizeof(why), "must be from %g to %g", table->entries[index - 1].least,
-                     table->entries[index - 1].most);
-            return options_refuse(flags[index].name, optarg, why);
+            return refuse_value(&table->entries[index - 1], flags[index].name, optarg);
         }
     }
-    if (optind < argc && ret_argument != NULL) {
-        *ret_argument = argv[optind++];
+    for (size_t i = 0; i < n_arguments && optind < argc; i++) {
+        ret_arguments[i] = argv[optind++];
     }
     if (optind < argc) {
         fprintf(stderr, "tierbench: unexpected argument %s\n", argv[optind]);

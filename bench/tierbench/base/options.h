@@ -6,13 +6,23 @@
 #include <stdint.h>
 
 /* The types of the fields. count: uint64_t, a whole number. bytes: uint64_t, with KiB, MiB or GiB.
- * real: double. text: const char *. */
-enum option_type { OPTION_count, OPTION_bytes, OPTION_real, OPTION_text };
+ * real: double. text: const char *. list: struct option_list. */
+enum option_type { OPTION_count, OPTION_bytes, OPTION_real, OPTION_text, OPTION_list };
+
+#define OPTION_LIST_MAX 16
+
+/* The texts of an option that may be given several times. The default is the only text if the
+ * option is missing. */
+struct option_list {
+    const char *texts[OPTION_LIST_MAX];
+    size_t n;
+};
 
 #define OPTION_FIELD_count(field) uint64_t field;
 #define OPTION_FIELD_bytes(field) uint64_t field;
 #define OPTION_FIELD_real(field)  double field;
 #define OPTION_FIELD_text(field)  const char *field;
+#define OPTION_FIELD_list(field)  struct option_list field;
 
 struct option_entry {
     enum option_type type;
@@ -41,6 +51,10 @@ struct option_table {
  */
 int options_parse(const struct option_table *table, void *options, int argc, char **argv,
                   const char **ret_argument);
+
+/* The same for up to `n_arguments` arguments that are not options. */
+int options_parse_arguments(const struct option_table *table, void *options, int argc, char **argv,
+                            const char **ret_arguments, size_t n_arguments);
 
 /* Tells about a mistake on stderr. Returns -1. */
 int options_refuse(const char *option, const char *text, const char *why);

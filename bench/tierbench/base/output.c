@@ -1,0 +1,63 @@
+/* See output.h. */
+#include "tierbench/base/output.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Does not open pipes and devices, because the other end might notice. */
+int output_check(const char *path)
+{
+    struct stat status;
+
+    if (path[0] == '\0' ||
+        (stat(path, &status) == 0 && !S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode))) {
+        return 0;
+    }
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (fd >= 0) {
+        (void)unlink(path);
+    } else if (errno == EEXIST) {
+        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    }
+    if (fd < 0) {
+        fprintf(stderr, "tierbench: %s: %s\n", path, strerror(errno));
+        return -1;
+    }
+    close(fd);
+    return 0;
+}
+
+int output_write(const char *path, output_writer *write, const void *context)
+{
+    int error = -1;
+
+    errno = 0;
+    FILE *out = path[0] == '\0' ? stdout : fopen(path, "we");
+    if (out != NULL) {
+        error = write(context, out);
+        if (fflush(out) != 0 || ferror(out)) {
+            error = -1;
+        }
+        if (out != stdout && fclose(out) != 0) {
+            error = -1;
+        }
+    }
+    if (error != 0) {
+        fprintf(stderr, "tierbench: %s: %s\n", path[0] == '\0' ? "standard output" : path,
+                strerror(errno != 0 ? errno : ENOMEM));
+    }
+    return error;
+}
+
+int output_json(const void *results, FILE *out)
+{
+    if (json_dumpf(results, out, JSON_INDENT(2) | JSON_REAL_PRECISION(9)) != 0) {
+        return -1;
+    }
+    fputc('\n', out);
+    return 0;
+}

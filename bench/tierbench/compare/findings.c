@@ -1,0 +1,195 @@
+/* See findings.h. */
+#include "tierbench/compare/findings.h"
+
+#include "tierbench/base/results.h"
+#include "tierbench/base/text.h"
+
+#include <math.h>
+#include <string.h>
+
+#define TEXT_BYTES 400
+
+/* Members that describe the conditions of a measurement, with their names for people. */
+struct condition {
+    const char *member, *words;
+};
+
+static const struct condition settings[] = {
+    {"accesses", "number of accesses"},
+    {"sample_share", "sampled share of the keys"},
+    {"threads", "number of threads"},
+    {"in_flight", "number of requests in flight"},
+    {"hot_bytes_max", "size of the hot tier"},
+    {"warm_bytes_aim", "size of the warm tier"},
+    {"cold", "cold tier"},
+    {"level", "level of reads"},
+    {"speed", "speed"},
+};
+
+static const struct condition machine_parts[] = {
+    {"processor", "machine's processor"},
+    {"cores", "machine's number of cores"},
+    {"system", "machine's system"},
+};
+
+static double relative_change(const struct compare_row *row)
+{
+    double a = figure_interval(row->figure, &row->a).mean;
+    double larger = fmax(a, a + row->difference.mean);
+
+    return larger > 0 ? fabs(row->difference.mean) / larger : 0;
+}
+
+/* Counts the rows with an outcome, and finds the largest change among them. */
+static size_t count_rows(const struct comparison *comparison, enum outcome outcome,
+                         const struct compare_row **ret_largest)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < comparison->n_rows; i++) {
+        const struct compare_row *row = &comparison->rows[i];
+        if (row->outcome == outcome &&
+            (n++ == 0 || relative_change(row) > relative_change(*ret_largest))) {
+            *ret_largest = row;
+        }
+    }
+    return n;
+}
+
+static void tell_outcome(const struct comparison *comparison, enum outcome outcome,
+                         json_t *findings)
+{
+    static const char *const openings[OUTCOMES] = {
+        [OUTCOME_WORSE] = "B is worse than A",
+        [OUTCOME_BETTER] = "B is better than A",
+        [OUTCOME_DIFFERS] = "B differs from A, neither for better nor for worse,",
+        [OUTCOME_NOISE] = "The difference is noise",
+        [OUTCOME_EQUAL] = "A and B are exactly equal",
+        [OUTCOME_UNKNOWN] = "One round cannot tell a difference from noise",
+    };
+    const struct compare_row *row = NULL;
+    size_t n = count_rows(comparison, outcome, &row);
+    char example[TEXT_BYTES] = "";
+
+    if (row == NULL) {
+        return;
+    }
+    if (outcome != OUTCOME_EQUAL) {
+        enum figure_id id = row->figure;
+        text_format(example, sizeof(example), " %s the %s of %s: %s in A, %s in B.",
+                    n > 1 ? "The largest change is in" : "That is", figures[id].words, row->subject,
+                    figure_text(id, figure_interval(id, &row->a).mean).text,
+                    figure_text(id, figure_interval(id, &row->b).mean).text);
+    }
+    results_say(findings, "%s in %zu of %zu figures.%s%s", openings[outcome], n, comparison->n_rows,
+                example, outcome == OUTCOME_UNKNOWN ? " Measure both with --rounds 5." : "");
+}
+
+static void describe(const json_t *value, char text[TEXT_BYTES])
+{
+    if (json_is_string(value)) {
+        text_format(text, TEXT_BYTES, "\"%s\"", json_string_value(value));
+    } else {
+        text_format(text, TEXT_BYTES, "%.15g", json_number_value(value));
+    }
+}
+
+/* Is silent about a condition that only one side tells. */
+static void warn_of(const json_t *a, const json_t *b, const struct condition *conditions, size_t n,
+                    json_t *findings)
+{
+    for (size_t i = 0; i < n; i++) {
+        const json_t *of_a = json_object_get(a, conditions[i].member);
+        const json_t *of_b = json_object_get(b, conditions[i].member);
+        char text_a[TEXT_BYTES], text_b[TEXT_BYTES];
+        describe(of_a, text_a);
+        describe(of_b, text_b);
+        if (of_a != NULL && of_b != NULL && strcmp(text_a, text_b) != 0) {
+            results_say(findings, "Warning: the %s differs: %s in A, %s in B.", conditions[i].words,
+                        text_a, text_b);
+        }
+    }
+}
+
+static const char *version_of(const struct compare_side *side)
+{
+    const char *version = json_string_value(json_object_get(side->about, "version"));
+
+    return version != NULL ? version : "0.1.0";
+}
+
+static void warn(const struct comparison *comparison, json_t *findings)
+{
+    const struct compare_side *a = comparison->a, *b = comparison->b;
+
+    if (!compare_side_same_load(a, b)) {
+        results_say(findings, "Warning: the load differs: \"%.400s\" in A, \"%.400s\" in B.",
+                    a->load, b->load);
+    }
+    warn_of(a->root, b->root, settings, sizeof(settings) / sizeof(settings[0]), findings);
+    if (!json_equal(json_object_get(a->root, "prices"), json_object_get(b->root, "prices")) &&
+        json_object_get(a->root, "prices") != NULL && json_object_get(b->root, "prices") != NULL) {
+        results_say(findings, "Warning: the prices differ, and with them the costs.");
+    }
+    if (a->command != COMPARE_SIMULATE) { /* A simulation does not depend on the machine */
+        warn_of(json_object_get(a->about, "machine"), json_object_get(b->about, "machine"),
+                machine_parts, sizeof(machine_parts) / sizeof(machine_parts[0]), findings);
+    }
+    if (strcmp(version_of(a), version_of(b)) != 0) {
+        results_say(findings, "Warning: the version of tierbench differs: %.40s in A, %.40s in B.",
+                    version_of(a), version_of(b));
+    }
+    for (size_t i = 0; i < 2; i++) {
+        if (json_number_value(json_object_get((i == 0 ? a : b)->root, "errors")) > 0) {
+            results_say(findings, "Warning: requests failed in %s. Its figures leave them out.",
+                        i == 0 ? "A" : "B");
+        }
+    }
+}
+
+void compare_findings(const struct comparison *comparison, json_t *findings)
+{
+    const struct compare_row *row = NULL;
+
+    if (count_rows(comparison, OUTCOME_NOISE, &row) + count_rows(comparison, OUTCOME_EQUAL, &row) ==
+        comparison->n_rows) {
+        results_say(findings, "No difference between A and B is larger than noise.");
+    }
+    for (enum outcome outcome = 0; outcome < OUTCOMES; outcome++) {
+        tell_outcome(comparison, outcome, findings);
+    }
+    warn(comparison, findings);
+}
+
+void compare_notes(const struct comparison *comparison, json_t *notes)
+{
+    size_t only_a = comparison->a->n_entries - comparison->n_matched;
+    size_t only_b = comparison->b->n_entries - comparison->n_matched;
+
+    if (comparison->a->exact && comparison->b->exact) {
+        results_say(notes, "Nothing in these simulations was random, so that each difference is "
+                           "exact for these traces.");
+    } else if (comparison->n_tests > 0) {
+        results_say(notes, "Intervals have 95 %% confidence. %s",
+                    comparison->paired
+                        ? "Both sides had the same seeds and are compared round by round."
+                        : "The rounds of A and B are compared as two groups (Welch's test).");
+    }
+    if (comparison->n_tests > 1) {
+        results_say(notes,
+                    "Among %zu differences, some would look real by chance. Their intervals are "
+                    "therefore wider (Bonferroni): the chance of any false alarm is at most 5 %%. "
+                    "More rounds show smaller differences.",
+                    comparison->n_tests);
+    }
+    if (comparison->n_tests > 0 && comparison->a->command != COMPARE_SIMULATE) {
+        results_say(notes, "A and B ran at different times. Other work on the machine during one "
+                           "of them looks like a real difference.");
+    }
+    if (only_a + only_b > 0) {
+        results_say(notes,
+                    "Results without a partner in the other file are left out: %zu of A and %zu "
+                    "of B.",
+                    only_a, only_b);
+    }
+}

@@ -1,0 +1,298 @@
+/* See side.h. The members of a file tell which command wrote it. Results of release 0.1.0 have no
+ * intervals, so that their single round is calculated from the other members. */
+#include "tierbench/compare/side.h"
+
+#include "tierbench/base/text.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FILE_BYTES_MAX ((size_t)256 << 20)
+#define VALUE_MAX      1e30 /* Beyond any measurement, and its square is finite */
+#define HINT           "give the output of simulate, run or replay with --format json"
+
+const char *const compare_command_names[] = {"simulate", "run", "replay"};
+
+struct input {
+    FILE *file;
+    size_t bytes;
+    int error;
+};
+
+static int refuse(const struct compare_side *side, const char *why)
+{
+    char text[1024];
+
+    text_format(text, sizeof(text), "%.600s: %s", side->file, why);
+    text_make_printable(text);
+    fprintf(stderr, "tierbench: %s\n", text);
+    return -1;
+}
+
+static size_t read_some(void *buffer, size_t room, void *context)
+{
+    struct input *input = context;
+    size_t n = fread(buffer, 1, room, input->file);
+
+    input->bytes += n;
+    if (ferror(input->file) || input->bytes > FILE_BYTES_MAX) {
+        input->error = ferror(input->file) ? errno : EFBIG;
+        return (size_t)-1;
+    }
+    return n;
+}
+
+static int load_json(struct compare_side *side)
+{
+    struct input input = {.file = fopen(side->file, "re")};
+    json_error_t error;
+    char why[400];
+
+    if (input.file == NULL) {
+        return refuse(side, strerror(errno));
+    }
+    side->root = json_load_callback(read_some, &input, 0, &error);
+    fclose(input.file);
+    if (input.error != 0) {
+        return refuse(side, strerror(input.error));
+    }
+    if (side->root != NULL) {
+        return 0;
+    }
+    if (input.bytes == 0) {
+        return refuse(side, "the file is empty; " HINT);
+    }
+    text_format(why, sizeof(why), "no complete JSON (line %d: %s); " HINT, error.line, error.text);
+    return refuse(side, why);
+}
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    return json_string_value(json_object_get(object, name));
+}
+
+/* NAN if the member is missing. */
+static double number_of(const json_t *object, const char *name)
+{
+    const json_t *member = json_object_get(object, name);
+
+    return json_is_number(member) ? json_number_value(member) : NAN;
+}
+
+/* Release 0.1.0 tells a generated trace only by its name. */
+static bool names_generator(const char *trace)
+{
+    static const char *const generators[] = {"zipf", "shift", "scan"};
+    size_t length = strcspn(trace, ":");
+
+    for (size_t i = 0; i < sizeof(generators) / sizeof(generators[0]); i++) {
+        if (strlen(generators[i]) == length && strncmp(trace, generators[i], length) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int recognize(struct compare_side *side)
+{
+    const json_t *root = side->root;
+    json_t *about = json_object_get(root, "about");
+
+    side->about = json_is_object(about) ? about : NULL;
+    side->load = text_of(root, "load");
+    if (json_is_array(json_object_get(root, "results")) && text_of(root, "trace") != NULL &&
+        text_of(root, "unit") != NULL) {
+        side->command = COMPARE_SIMULATE;
+        side->load = text_of(root, "trace");
+        side->exact = side->about != NULL ? json_array_size(json_object_get(about, "seeds")) == 0
+                                          : !names_generator(side->load);
+    } else if (side->load != NULL && json_is_array(json_object_get(root, "policies"))) {
+        side->command = COMPARE_RUN;
+    } else if (side->load != NULL && json_is_object(json_object_get(root, "read"))) {
+        side->command = COMPARE_REPLAY;
+    } else if (text_of(root, "compared") != NULL) {
+        return refuse(side, "this is already a comparison; " HINT);
+    } else {
+        return refuse(side, "this JSON holds no results of tierbench; " HINT);
+    }
+    return 0;
+}
+
+static bool value_valid(enum figure_id id, double value)
+{
+    return value >= 0 && value <= (figures[id].unit == UNIT_SHARE ? 1 : VALUE_MAX);
+}
+
+static const json_t *rounds_of(const json_t *entry, enum figure_id id)
+{
+    return json_object_get(json_object_get(json_object_get(entry, "intervals"), figures[id].name),
+                           "values");
+}
+
+static bool rounds_valid(const json_t *entry)
+{
+    for (enum figure_id id = 0; id < FIGURES_N; id++) {
+        const json_t *rounds = rounds_of(entry, id);
+        if (json_array_size(rounds) > STATISTICS_ROUNDS_MAX) {
+            return false;
+        }
+        for (size_t i = 0; i < json_array_size(rounds); i++) {
+            const json_t *value = json_array_get(rounds, i);
+            if (!json_is_number(value) || !value_valid(id, json_number_value(value))) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static int find_entries(struct compare_side *side)
+{
+    bool simulated = side->command == COMPARE_SIMULATE, cluster = side->command == COMPARE_REPLAY;
+    const json_t *list = json_object_get(side->root, simulated ? "results" : "policies");
+    size_t n = cluster ? 1 : json_array_size(list);
+
+    if (n == 0 || n > COMPARE_ENTRIES_MAX) {
+        return refuse(side, n == 0 ? "the list of results is empty" : "more than 4096 results");
+    }
+    side->entries = calloc(n, sizeof(*side->entries));
+    if (side->entries == NULL) {
+        return refuse(side, strerror(ENOMEM));
+    }
+    for (size_t i = 0; i < n; i++) {
+        const json_t *json = cluster ? side->root : json_array_get(list, i);
+        struct compare_entry entry = {.json = json,
+                                      .policy = cluster ? "the cluster" : text_of(json, "policy"),
+                                      .capacity = simulated ? number_of(json, "capacity") : 0,
+                                      .share = simulated ? number_of(json, "share") : 0};
+        if (entry.policy == NULL || !(entry.capacity >= 0 && entry.capacity < 0x1p63) ||
+            !rounds_valid(json)) {
+            char why[128];
+            text_format(why, sizeof(why),
+                        "result %zu is damaged: its policy, capacity or rounds are wrong", i + 1);
+            return refuse(side, why);
+        }
+        side->entries[side->n_entries++] = entry;
+    }
+    return 0;
+}
+
+int compare_side_open(struct compare_side *side, const char *file)
+{
+    *side = (struct compare_side){.file = file};
+    return load_json(side) == 0 && recognize(side) == 0 ? find_entries(side) : -1;
+}
+
+void compare_side_close(struct compare_side *side)
+{
+    json_decref(side->root);
+    free(side->entries);
+}
+
+static double number_in(const json_t *object, const char *inner, const char *name)
+{
+    return number_of(json_object_get(object, inner), name);
+}
+
+static double ratio_of(double part, double whole)
+{
+    return whole > 0 ? part / whole : NAN;
+}
+
+/* A latency of no calls is no measurement. */
+static double latency_in(const json_t *object, const char *call, const char *count,
+                         const char *quantile)
+{
+    return number_in(object, call, count) > 0 ? number_in(object, call, quantile) : NAN;
+}
+
+/* This function and the next return NAN for a figure that release 0.1.0 does not tell. */
+static double single_of_run(const json_t *policy, enum figure_id id)
+{
+    double hot = number_in(policy, "hot", "calls"), warm = number_in(policy, "warm", "calls");
+    double cold = number_in(policy, "cold", "calls"), reads = hot + warm + cold;
+    double seconds = number_of(policy, "seconds");
+
+    switch (id) {
+    case FIGURE_share_hot:
+        return ratio_of(hot, reads);
+    case FIGURE_share_warm:
+        return ratio_of(warm, reads);
+    case FIGURE_share_cold:
+        return ratio_of(cold, reads);
+    case FIGURE_reads_per_second:
+        return ratio_of(reads, seconds);
+    case FIGURE_writes_per_second:
+        return ratio_of(number_in(policy, "write", "calls"), seconds);
+    case FIGURE_write_p99_us:
+        return latency_in(policy, "write", "calls", "p99_us");
+    default:
+        return number_of(policy, figures[id].name);
+    }
+}
+
+static double single_of_replay(const json_t *root, enum figure_id id)
+{
+    double hot = number_in(root, "hits", "hot"), warm = number_in(root, "hits", "warm");
+    double cold = number_in(root, "hits", "cold"), reads = hot + warm + cold;
+
+    switch (id) {
+    case FIGURE_share_hot:
+        return ratio_of(hot, reads);
+    case FIGURE_share_warm:
+        return ratio_of(warm, reads);
+    case FIGURE_share_cold:
+        return ratio_of(cold, reads);
+    case FIGURE_reads_per_second:
+        return number_in(root, "read", "per_second");
+    case FIGURE_writes_per_second:
+        return number_in(root, "write", "per_second");
+    case FIGURE_read_p50_us:
+        return latency_in(root, "read", "answered", "p50_us");
+    case FIGURE_read_p99_us:
+        return latency_in(root, "read", "answered", "p99_us");
+    case FIGURE_write_p50_us:
+        return latency_in(root, "write", "answered", "p50_us");
+    case FIGURE_write_p99_us:
+        return latency_in(root, "write", "answered", "p99_us");
+    default:
+        return NAN;
+    }
+}
+
+void compare_side_values(const struct compare_side *side, const struct compare_entry *entry,
+                         enum figure_id id, struct figure_values *ret_values)
+{
+    const json_t *rounds = rounds_of(entry->json, id);
+
+    ret_values->n = 0;
+    for (size_t i = 0; i < json_array_size(rounds); i++) {
+        figure_add(ret_values, json_number_value(json_array_get(rounds, i)));
+    }
+    if (json_object_get(entry->json, "intervals") != NULL) {
+        return;
+    }
+    double single = side->command == COMPARE_RUN      ? single_of_run(entry->json, id)
+                    : side->command == COMPARE_REPLAY ? single_of_replay(entry->json, id)
+                                                      : number_of(entry->json, figures[id].name);
+    if (value_valid(id, single)) {
+        figure_add(ret_values, single);
+    }
+}
+
+static size_t length_before_seed(const char *load)
+{
+    const char *last = strrchr(load, ';');
+
+    return last != NULL && strncmp(last, "; seed ", strlen("; seed ")) == 0 ? (size_t)(last - load)
+                                                                            : strlen(load);
+}
+
+bool compare_side_same_load(const struct compare_side *a, const struct compare_side *b)
+{
+    size_t length = length_before_seed(a->load);
+
+    return length == length_before_seed(b->load) && strncmp(a->load, b->load, length) == 0;
+}
