@@ -1,19 +1,23 @@
 /* See source.h. The requests of a trace are numbered, and the numbers continue when it repeats. A
- * cursor takes the next SHARE of them at a time. So the threads roughly follow the order of the
+ * cursor takes the next SOURCE_SHARE of them at a time. So the threads roughly follow the order of the
  * trace. */
 #include "tierbench/load/source.h"
 
 #include "tierbench/base/text.h"
+#include "tierbench/load/expiry.h"
+#include "tierbench/trace/builder.h"
 #include "tierbench/trace/generate.h"
 #include "tiers/tiers.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#define SHARE 64
+#define VALUE_BYTES_DEFAULT "256"
 
 /* Reads "256", "1KiB" or "64-4096". */
 static int parse_sizes(struct source *source, const char *text)
@@ -44,65 +48,105 @@ static int parse_sizes(struct source *source, const char *text)
     return 0;
 }
 
-/* Rearranges the sizes from the trace's key numbers to those of the source. */
-static int scatter_sizes(struct source *source)
+/* Notes the size of each key, by the source's numbers. */
+static int gather_sizes(struct source *source, struct trace_block *block)
 {
-    uint32_t *sizes = calloc(source->keys, sizeof(*sizes));
+    const struct trace *trace = &source->trace;
+    struct trace_view view = {0};
+    uint32_t *by_number = calloc(source->keys, sizeof(*by_number));
 
-    if (sizes == NULL) {
-        return -1;
+    source->key_sizes = calloc(source->keys, sizeof(*source->key_sizes));
+    int error = by_number != NULL && source->key_sizes != NULL ? 0 : -ENOMEM;
+    for (uint64_t from = 0; from < trace->n_requests && error == 0; from += view.n) {
+        error = trace_view(trace, from, trace->n_requests, 1u << TRACE_NUMBERS | 1u << TRACE_SIZES,
+                           block, &view);
+        for (size_t i = 0; i < view.n && error == 0; i++) {
+            by_number[view.numbers[i]] = view.sizes[i];
+        }
     }
-    for (uint64_t i = 0; i < source->keys; i++) {
-        sizes[workload_scatter(i, source->keys)] = source->trace.key_sizes[i];
+    for (uint64_t i = 0; i < source->keys && error == 0; i++) {
+        source->key_sizes[workload_scatter(i, source->keys)] = by_number[i];
     }
-    free(source->trace.key_sizes);
-    source->trace.key_sizes = sizes;
-    return 0;
+    free(by_number);
+    return error;
+}
+
+/* Takes from the trace what the cursors do not read, and frees those columns. */
+static int digest_trace(struct source *source, const struct source_options *options)
+{
+    struct trace *trace = &source->trace;
+    struct trace_block *block = malloc(sizeof(*block));
+    bool sized = options->trace != NULL && !trace->traits.plain && trace->traits.sizes;
+    int error = block != NULL ? 0 : -ENOMEM;
+
+    source->keys = trace->n_keys_all;
+    source->timed = trace->traits.times;
+    trace_drop(trace, TRACE_HASHES);
+    if (error == 0 && (strcmp(options->value_bytes, "trace") == 0 ||
+                       (options->value_bytes[0] == '\0' && sized))) {
+        error = gather_sizes(source, block);
+    }
+    if (error == 0 && trace->columns[TRACE_TTLS] != NULL) {
+        error = expiry_apply(trace, block);
+    }
+    source->deletes = trace->n_accesses < trace->n_requests;
+    trace_drop(trace, TRACE_SIZES);
+    trace_drop(trace, TRACE_TTLS);
+    free(block);
+    return error;
 }
 
 static int open_trace(struct source *source, const struct source_options *options, char *error_text,
                       size_t error_text_size)
 {
-    int error =
-        options->trace != NULL
-            ? trace_load(options->trace, &source->trace, error_text, error_text_size)
-            : trace_generate(options->generate, &source->trace, error_text, error_text_size);
+    const char *name = options->trace != NULL ? options->trace : options->generate;
+    struct trace_options wanted = {
+        .reader = {.format = options->trace_format, .columns = options->columns},
+        .sizing = TRACE_SIZING_BY_KEY,
+        .numbered = true,
+        .timed = true};
+    int error = options->trace != NULL
+                    ? trace_load(name, &wanted, &source->trace, error_text, error_text_size)
+                    : trace_generate(name, 0, &wanted, &source->trace, error_text, error_text_size);
 
     if (error != 0) {
         return -1;
     }
     source->from_trace = true;
-    source->keys = source->trace.n_keys_all;
-    for (size_t i = 0; i < source->trace.n_requests && !source->deletes; i++) {
-        source->deletes = source->trace.requests[i].op == 'd';
-    }
-    if (source->trace.n_requests > 0 && scatter_sizes(source) == 0) {
+    if (source->trace.n_requests == 0) {
+        snprintf(error_text, error_text_size, "%s: the trace is empty", name);
+    } else if ((error = digest_trace(source, options)) != 0) {
+        trace_explain(error, name, error_text, error_text_size);
+    } else {
         return 0;
     }
-    snprintf(error_text, error_text_size, "%s",
-             source->trace.n_requests > 0 ? "out of memory" : "the trace is empty");
-    trace_close(&source->trace);
+    source_close(source);
     return -1;
+}
+
+static const char *value_bytes_of(const struct source_options *options)
+{
+    return options->value_bytes[0] != '\0' ? options->value_bytes : VALUE_BYTES_DEFAULT;
 }
 
 int source_open(struct source *source, const struct source_options *options, char *error_text,
                 size_t error_text_size)
 {
     bool generate = options->generate[0] != '\0';
+    bool sizes_from_trace = strcmp(options->value_bytes, "trace") == 0;
 
     *source = (struct source){.keys = options->keys,
                               .read_share = options->read_share,
-                              .requests_max = options->requests,
-                              .sizes_from_trace = strcmp(options->value_bytes, "trace") == 0};
+                              .requests_max = options->requests};
     if (generate && options->trace != NULL) {
         snprintf(error_text, error_text_size, "give a trace file or --generate, not both");
         return -1;
     }
-    if (source->sizes_from_trace && options->trace == NULL) {
+    if (sizes_from_trace && options->trace == NULL) {
         snprintf(error_text, error_text_size, "--value-bytes trace needs a trace file");
         return -1;
     }
-    if (!source->sizes_from_trace && parse_sizes(source, options->value_bytes) != 0) {
+    if (!sizes_from_trace && parse_sizes(source, value_bytes_of(options)) != 0) {
         snprintf(error_text, error_text_size,
                  "--value-bytes %s: not a size from %d to %u, or two with a - between, or trace",
                  options->value_bytes, WORKLOAD_VALUE_BYTES_MIN, TIERS_VALUE_BYTES_MAX);
@@ -117,9 +161,14 @@ int source_open(struct source *source, const struct source_options *options, cha
 
 void source_close(struct source *source)
 {
-    if (source->from_trace) {
-        trace_close(&source->trace);
-    }
+    trace_close(&source->trace);
+    free(source->key_sizes);
+    source->key_sizes = NULL;
+}
+
+void source_rewind(struct source *source)
+{
+    atomic_store(&source->taken, 0);
 }
 
 void source_cursor_init(struct source_cursor *cursor, uint64_t seed)
@@ -128,16 +177,49 @@ void source_cursor_init(struct source_cursor *cursor, uint64_t seed)
     workload_random_init(&cursor->random, seed);
 }
 
+/* Copies requests of the trace into the cursor, from its place `at` on. They end with the share or
+ * with the trace. Returns their number. */
+static size_t copy_requests(const struct source *source, struct source_cursor *cursor, size_t at)
+{
+    const struct trace *trace = &source->trace;
+    uint64_t number = cursor->first + at, from = number % trace->n_requests;
+    uint64_t wanted = cursor->end - number, left = trace->n_requests - from;
+    size_t n = (size_t)(wanted < left ? wanted : left);
+    int error = trace_get(trace, TRACE_NUMBERS, from, n, &cursor->numbers[at]);
+
+    if (error == 0) {
+        error = trace_get(trace, TRACE_OPS, from, n, &cursor->ops[at]);
+    }
+    if (error == 0 && source->timed) {
+        error = trace_get(trace, TRACE_TIMES, from, n, &cursor->times_us[at]);
+    }
+    if (error != 0) {
+        fprintf(stderr, "tierbench: cannot read the trace's temporary file: %s\n",
+                strerror(-error));
+        _exit(1);
+    }
+    /* The trace begins again one mean gap after its last request. */
+    uint64_t period_us = trace->duration_us + trace->duration_us / trace->n_requests;
+    for (size_t i = 0; i < n && source->timed; i++) {
+        cursor->times_us[at + i] += number / trace->n_requests * period_us;
+    }
+    return n;
+}
+
 /* Returns false if no requests are left. */
 static bool take_share(struct source *source, struct source_cursor *cursor)
 {
     uint64_t end = source->requests_max > 0 ? source->requests_max : UINT64_MAX;
 
-    cursor->next = atomic_fetch_add_explicit(&source->taken, SHARE, memory_order_relaxed);
+    cursor->next = atomic_fetch_add_explicit(&source->taken, SOURCE_SHARE, memory_order_relaxed);
     if (cursor->next >= end) {
         return false;
     }
-    cursor->end = end - cursor->next < SHARE ? end : cursor->next + SHARE;
+    cursor->first = cursor->next;
+    cursor->end = end - cursor->next < SOURCE_SHARE ? end : cursor->next + SOURCE_SHARE;
+    for (size_t at = 0; source->from_trace && cursor->first + at < cursor->end;) {
+        at += copy_requests(source, cursor, at);
+    }
     return true;
 }
 
@@ -148,12 +230,11 @@ bool source_next(struct source *source, struct source_cursor *cursor,
         cursor->end = cursor->next;
         return false;
     }
-    uint64_t number = cursor->next++;
+    size_t at = (size_t)(cursor->next++ - cursor->first);
+    ret_request->time_us = cursor->times_us[at];
     if (source->from_trace) {
-        const struct trace_request *request =
-            &source->trace.requests[number % source->trace.n_requests];
-        ret_request->key = workload_scatter(request->key, source->keys);
-        ret_request->op = request->op;
+        ret_request->key = workload_scatter(cursor->numbers[at], source->keys);
+        ret_request->op = cursor->ops[at];
     } else {
         uint64_t rank = zipf_next(&source->zipf, &cursor->random);
         ret_request->key = workload_scatter(rank, source->keys);
@@ -183,8 +264,8 @@ uint32_t source_value_bytes(const struct source *source, uint64_t key)
 {
     double least = source->value_bytes_least, most = source->value_bytes_most;
 
-    if (source->sizes_from_trace) {
-        return clamp_size(source->trace.key_sizes[key]);
+    if (source->key_sizes != NULL) {
+        return clamp_size(source->key_sizes[key]);
     }
     if (least == most) {
         return source->value_bytes_least;
@@ -194,14 +275,14 @@ uint32_t source_value_bytes(const struct source *source, uint64_t key)
 
 uint32_t source_value_bytes_max(const struct source *source)
 {
-    return source->sizes_from_trace ? TIERS_VALUE_BYTES_MAX : source->value_bytes_most;
+    return source->key_sizes != NULL ? TIERS_VALUE_BYTES_MAX : source->value_bytes_most;
 }
 
 uint64_t source_value_bytes_all(const struct source *source)
 {
     uint64_t sum = 0;
 
-    if (!source->sizes_from_trace && source->value_bytes_least == source->value_bytes_most) {
+    if (source->key_sizes == NULL && source->value_bytes_least == source->value_bytes_most) {
         return source->keys * source->value_bytes_least;
     }
     for (uint64_t key = 0; key < source->keys; key++) {
@@ -213,15 +294,23 @@ uint64_t source_value_bytes_all(const struct source *source)
 void source_describe(const struct source *source, const struct source_options *options, char *text,
                      size_t text_size)
 {
+    const char *value_bytes = source->key_sizes != NULL ? "trace" : value_bytes_of(options);
+
     if (source->from_trace) {
+        char sample[48] = "";
+        if (source->trace.traits.sample_share < 1) {
+            snprintf(sample, sizeof(sample), " (a sample of %g %%)",
+                     source->trace.traits.sample_share * 100);
+        }
         text_format(text, text_size,
-                    "%s: %zu requests, %" PRIu64 " keys; values of %s bytes; seed %" PRIu64,
+                    "%s: %" PRIu64 " requests, %" PRIu64
+                    " keys%s; values of %s bytes; seed %" PRIu64,
                     options->trace != NULL ? options->trace : options->generate,
-                    source->trace.n_requests, source->keys, options->value_bytes, options->seed);
+                    source->trace.n_requests, source->keys, sample, value_bytes, options->seed);
     } else {
         text_format(text, text_size,
                     "zipf %g: %.0f %% reads, %" PRIu64 " keys; values of %s bytes; seed %" PRIu64,
-                    options->zipf, source->read_share * 100, source->keys, options->value_bytes,
+                    options->zipf, source->read_share * 100, source->keys, value_bytes,
                     options->seed);
     }
 }

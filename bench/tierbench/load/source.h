@@ -17,8 +17,11 @@
 /* X(type, field, default, minimum, maximum, help), for the program's table of options. */
 #define SOURCE_OPTIONS(X)                                                                          \
     X(count, keys, "1000000", 1, 1e10, "Number of distinct keys. A trace has its own.")            \
-    X(text, value_bytes, "256", 0, 0,                                                              \
-      "Size of values: N, a range N-M (each doubling equally likely), or trace for its sizes.")    \
+    X(text, value_bytes, "", 0, 0,                                                                 \
+      "Size of values: N, a range N-M (each doubling equally likely), or trace for its sizes. "    \
+      "[256; trace for a published format with sizes]")                                            \
+    X(text, columns, "", 0, 0, "Columns of a CSV trace. See tierbench simulate --help.")           \
+    X(text, trace_format, "", 0, 0, "Format of the trace, if its content does not tell it.")       \
     X(real, read_share, "0.95", 0, 1, "Share of reads; the rest are writes. A trace has its own.") \
     X(real, zipf, "0.99", 0, 0.9999, "Skew of Zipf's law; with 0, all keys are equally popular.")  \
     X(text, generate, "", 0, 0,                                                                    \
@@ -33,15 +36,18 @@ struct source_options {
     const char *trace; /* A file; NULL if none */
 };
 
+#define SOURCE_SHARE 64 /* Requests that a cursor takes at a time */
+
 struct source {
     uint64_t keys;
     double read_share;
     uint64_t requests_max;
     bool from_trace;
-    bool deletes;       /* The trace deletes keys, so that a key may be absent */
-    struct trace trace; /* If there is one; repeated from its beginning when it ends */
-    struct zipf zipf;   /* If there is no trace */
-    bool sizes_from_trace;
+    bool deletes;        /* The trace deletes keys, so that a key may be absent */
+    bool timed;          /* The requests have times */
+    struct trace trace;  /* If there is one; repeated from its beginning when it ends */
+    struct zipf zipf;    /* If there is no trace */
+    uint32_t *key_sizes; /* By key, if they come from the trace; else NULL */
     uint32_t value_bytes_least, value_bytes_most;
     _Atomic uint64_t taken; /* Requests given to cursors */
 };
@@ -50,11 +56,17 @@ struct source {
 struct source_cursor {
     struct workload_random random;
     uint64_t next, end;
+    /* The part of the trace from `first` to `end` */
+    uint64_t first;
+    uint64_t times_us[SOURCE_SHARE];
+    uint32_t numbers[SOURCE_SHARE];
+    char ops[SOURCE_SHARE];
 };
 
 struct source_request {
     uint64_t key;
-    char op; /* r, w or d, as in a trace */
+    uint64_t time_us; /* If timed: since the first request. It rises on when the trace repeats */
+    char op;          /* r, w or d, as in a trace */
 };
 
 /* Returns 0, or -1 with one sentence in error_text. Does not keep the texts of the options. */
@@ -62,9 +74,14 @@ int source_open(struct source *source, const struct source_options *options, cha
                 size_t error_text_size);
 void source_close(struct source *source);
 
+/* Begins the requests anew, while no cursor is in use. A trace gives the same ones again; without a
+ * trace they depend on the seeds of the cursors. */
+void source_rewind(struct source *source);
+
 void source_cursor_init(struct source_cursor *cursor, uint64_t seed);
 
-/* Any thread, with a cursor of its own. Returns false after the last request. */
+/* Any thread, with a cursor of its own. Returns false after the last request. Ends the
+ * process with a message if it cannot read the temporary files of the trace. */
 bool source_next(struct source *source, struct source_cursor *cursor,
                  struct source_request *ret_request);
 

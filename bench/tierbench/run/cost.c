@@ -5,6 +5,7 @@
 #include "tierbench/run/cost.h"
 
 #include "tierbench/simulate/simulator.h"
+#include "tierbench/trace/builder.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -13,6 +14,8 @@
 #define GB_BYTES   1e9
 #define SAMPLES    1000000
 #define CAPACITIES 12
+
+_Static_assert(SAMPLES <= TRACE_MEMORY_REQUESTS, "A sample must lie in memory");
 
 /* Overhead of a key and its value in memory: the rest of the record, its slot in the table, and the
  * node of the policy. */
@@ -40,7 +43,7 @@ void run_cost(const struct run_options *options, const struct source *source,
 /* Turns the next SAMPLES requests of the source into a trace. Its sizes are bytes of memory. */
 static int sample_requests(struct source *source, uint64_t seed, struct trace *ret_trace)
 {
-    struct trace_builder *builder = trace_builder_new();
+    struct trace_builder *builder = trace_builder_new(&(struct trace_options){.numbered = true});
     struct source_cursor cursor;
     struct source_request request;
     uint64_t requests_max = source->requests_max;
@@ -50,7 +53,7 @@ static int sample_requests(struct source *source, uint64_t seed, struct trace *r
     }
     source_cursor_init(&cursor, seed);
     source->requests_max = SAMPLES;
-    atomic_store(&source->taken, 0);
+    source_rewind(source);
     while (source_next(source, &cursor, &request)) {
         uint32_t bytes = source_value_bytes(source, request.key) + WORKLOAD_KEY_BYTES +
                          (uint32_t)MEMORY_OVERHEAD_BYTES;
@@ -60,8 +63,7 @@ static int sample_requests(struct source *source, uint64_t seed, struct trace *r
         }
     }
     source->requests_max = requests_max;
-    trace_builder_finish(builder, ret_trace);
-    return 0;
+    return trace_builder_finish(builder, ret_trace) == 0 ? 0 : TIERS_NO_MEMORY;
 }
 
 /* Finds the policy's hit rate with all of the memory, with half of it, and so on. The ensemble
@@ -113,11 +115,12 @@ static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve
     if (keys == NULL) {
         return TIERS_NO_MEMORY;
     }
-    for (size_t i = 0; i < trace->n_requests; i++) {
-        keys[trace->requests[i].key].count++;
-    }
-    for (size_t i = 0; i < trace->n_keys_all; i++) {
-        keys[i].bytes = trace->key_sizes[i] - (uint32_t)MEMORY_OVERHEAD_BYTES;
+    for (uint64_t i = 0; i < trace->n_requests; i++) {
+        uint32_t number = 0, size = 0; /* A sample lies in memory, so that reads cannot fail */
+        (void)trace_get(trace, TRACE_NUMBERS, i, 1, &number);
+        (void)trace_get(trace, TRACE_SIZES, i, 1, &size);
+        keys[number].count++;
+        keys[number].bytes = size - (uint32_t)MEMORY_OVERHEAD_BYTES;
     }
     qsort(keys, trace->n_keys_all, sizeof(*keys), by_density);
     curve->n = 0;

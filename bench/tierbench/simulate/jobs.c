@@ -2,6 +2,7 @@
  * thread is a worker, too, unless it draws the progress bar. The first failure ends all workers. */
 #include "tierbench/simulate/jobs.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,8 +17,8 @@ struct pool {
     struct simulate_job *jobs;
     size_t n_jobs;
     atomic_size_t next;
-    atomic_size_t requests_done;
-    atomic_bool failed;
+    _Atomic uint64_t requests_done;
+    atomic_int error;
     pthread_mutex_t lock;
     pthread_cond_t changed;
     size_t running; /* Guarded by the lock */
@@ -27,14 +28,16 @@ static void *run_jobs(void *argument)
 {
     struct pool *pool = argument;
 
-    while (!atomic_load(&pool->failed)) {
-        size_t i = atomic_fetch_add(&pool->next, 1);
-        if (i >= pool->n_jobs) {
+    while (atomic_load(&pool->error) == 0) {
+        size_t begun = atomic_fetch_add(&pool->next, 1);
+        if (begun >= pool->n_jobs) {
             break;
         }
-        pool->jobs[i].simulation.requests_done = &pool->requests_done;
-        if (simulation_run(&pool->jobs[i].simulation, &pool->jobs[i].result) != 0) {
-            atomic_store(&pool->failed, true);
+        struct simulate_job *job = &pool->jobs[pool->n_jobs - 1 - begun];
+        job->simulation.requests_done = &pool->requests_done;
+        int error = simulation_run(&job->simulation, &job->result);
+        if (error != 0) {
+            atomic_store(&pool->error, error);
         }
     }
     pthread_mutex_lock(&pool->lock);
@@ -44,7 +47,7 @@ static void *run_jobs(void *argument)
     return NULL;
 }
 
-static void draw_bar(size_t done, size_t all)
+static void draw_bar(uint64_t done, uint64_t all)
 {
     double share = all == 0 ? 1 : (double)done / (double)all;
     int filled = (int)(share * BAR_COLUMNS);
@@ -57,7 +60,7 @@ static void draw_bar(size_t done, size_t all)
 /* Waits for the workers, and updates the bar. */
 static void watch_jobs(struct pool *pool)
 {
-    size_t all = 0;
+    uint64_t all = 0;
 
     for (size_t i = 0; i < pool->n_jobs; i++) {
         all += pool->jobs[i].simulation.trace->n_requests;
@@ -90,7 +93,7 @@ int simulate_jobs_run(struct simulate_job *jobs, size_t n_jobs, size_t threads)
     pthread_t *workers = calloc(n > 0 ? n : 1, sizeof(*workers));
 
     if (workers == NULL) {
-        return -1;
+        return -ENOMEM;
     }
     pool.running = n;
     while (started < n && pthread_create(&workers[started], NULL, run_jobs, &pool) == 0) {
@@ -109,5 +112,5 @@ int simulate_jobs_run(struct simulate_job *jobs, size_t n_jobs, size_t threads)
         pthread_join(workers[i], NULL);
     }
     free(workers);
-    return atomic_load(&pool.failed) ? -1 : 0;
+    return atomic_load(&pool.error);
 }

@@ -9,9 +9,9 @@ struct simulate_job {
     struct simulation_result result;
 };
 
-/* Runs every job on at most `threads` threads, in the given order, and fills in the results. Sets
- * `requests_done` of each job. Shows a progress bar if stderr is a terminal. Each thread needs
- * memory for one node per key. Returns 0, or -1 if out of memory; do not use the results then. */
+/* Runs every job on at most `threads` threads, and fills in the results. The last job begins first,
+ * so put the long ones at the end. Sets `requests_done` of each job. Shows a progress bar if stderr
+ * is a terminal. Returns 0, or the error of a simulation; do not use the results then. */
 int simulate_jobs_run(struct simulate_job *jobs, size_t n_jobs, size_t threads);
 
 #endif

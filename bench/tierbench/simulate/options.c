@@ -3,9 +3,10 @@
 #include "tierbench/simulate/options.h"
 
 #include "tierbench/base/options.h"
+#include "tierbench/base/statistics.h"
+#include "tierbench/plugin/plugin.h"
 #include "tierbench/trace/generate.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <getopt.h>
 #include <math.h>
@@ -26,24 +27,31 @@ static void print_help(void)
          "\n"
          "Replays a trace through each eviction policy at each cache size, and prints the\n"
          "miss ratios. Each read and write is an access, and a miss inserts the key. The\n"
-         "first access to a key is a miss. Deletions are skipped.\n"
-         "\n"
-         "TRACE is a text file, which zstd may have compressed. Each line is one request:\n"
-         "KEY [SIZE [r|w|d]], separated by spaces or commas. A first line with the names\n"
-         "key, size and op sets another order of the columns.\n"
+         "first access to a key is a miss.\n"
          "\n"
          "  --policies LIST    Policies to compare, separated by commas. [all]\n"
+         "  --policy FILE.so   A policy of your own, beside those of --policies.\n"
          "  --capacities LIST  Cache sizes: shares of the distinct keys (1% or 0.01),\n"
          "                     numbers of objects (5000) or bytes (64MiB).\n"
          "                     [" CAPACITIES_DEFAULT "]\n"
-         "  --by UNIT          What the cache size counts: objects or bytes. [objects]\n"
-         "  --format FORMAT    Form of the report: table, csv or json. [table]\n"
-         "  --output FILE      File for the report instead of standard output.\n"
+         "  --by UNIT          What the cache size counts: objects or bytes.\n"
+         "                     [bytes if a size has a unit, else objects]\n"
+         "  --rounds N         Repeats with N seeds, and gives 95 % intervals. A seed\n"
+         "                     changes a generated trace, or the hashes of a file. [1]\n"
+         "  --ignore LIST      What to leave out of the trace: deletes, resizes (a key\n"
+         "                     keeps its first size), ttl, or none.\n"
+         "                     [deletes,resizes for plain traces, else none]\n"
+         "  --columns LIST     The columns of a CSV file; see below.\n"
+         "  --trace-format F   Format of the trace, if its content does not tell it.\n"
+         "  --format FORMAT    Form of the results: table, csv or json. [table]\n"
+         "  --output FILE      File for the results instead of standard output.\n"
+         "  --report FILE      File for a page with charts and tables, .html.\n"
          "  --plot FILE        File for a chart, .svg or .png. It needs gnuplot.\n"
          "  --threads N        Number of threads. [one for each core]\n"
          "  --generate NAME    Generated trace instead of a file. The fields of each kind,\n"
          "                     with their defaults:\n");
     trace_generate_help(stdout);
+    printf("\n%s", trace_reader_help);
     fputs("\nPolicies:", stdout);
     for (size_t i = 0; policy_at(i) != NULL; i++) {
         printf(" %s", policy_at(i)->name);
@@ -51,36 +59,60 @@ static void print_help(void)
     puts(" " ENSEMBLE);
 }
 
-static void add_policy(struct simulate_options *options, const char *name,
-                       const struct policy_type *type)
+static int add_policy(struct simulate_options *options, const char *name,
+                      const struct policy_type *type)
 {
     for (size_t i = 0; i < options->n_policies; i++) {
         if (options->policies[i].type == type) {
-            return;
+            return 0;
         }
     }
-    assert(options->n_policies < SIMULATE_POLICIES_MAX);
+    if (options->n_policies == SIMULATE_POLICIES_MAX) {
+        return options_refuse("policies", name, "too many");
+    }
     options->policies[options->n_policies++] = (struct simulate_policy){name, type};
+    return 0;
 }
 
 static int add_policy_named(struct simulate_options *options, const char *name)
 {
+    if (plugin_is_path(name)) {
+        const struct policy_type *own = plugin_load(name);
+        return own != NULL ? add_policy(options, own->name, own) : -1;
+    }
     bool all = strcmp(name, "all") == 0;
     const struct policy_type *type = policy_find(name);
 
+    options->policies_chosen = true;
     for (size_t i = 0; all && policy_at(i) != NULL; i++) {
-        add_policy(options, policy_at(i)->name, policy_at(i));
+        if (add_policy(options, policy_at(i)->name, policy_at(i)) != 0) {
+            return -1;
+        }
     }
     if (all || strcmp(name, ENSEMBLE) == 0) {
-        add_policy(options, ENSEMBLE, &policy_auto);
-    } else if (strcmp(name, policy_auto.name) == 0) {
+        return add_policy(options, ENSEMBLE, &policy_auto);
+    }
+    if (strcmp(name, policy_auto.name) == 0) {
         /* An alias from release 0.1.0. Programs look for it in the report. */
-        add_policy(options, policy_auto.name, &policy_auto);
-    } else if (type != NULL) {
-        add_policy(options, type->name, type);
-    } else {
+        return add_policy(options, policy_auto.name, &policy_auto);
+    }
+    if (type == NULL) {
         return options_refuse("policies", name, "no such policy (--help lists all)");
     }
+    return add_policy(options, type->name, type);
+}
+
+static int add_ignored(struct simulate_options *options, const char *text)
+{
+    static const char *const words[] = {"deletes", "resizes", "ttl", "none", NULL};
+    static const unsigned bits[] = {SIMULATE_DELETES, SIMULATE_RESIZES, SIMULATE_TTL, 0};
+    int chosen = options_choose("ignore", text, words);
+
+    if (chosen < 0) {
+        return -1;
+    }
+    options->ignores |= bits[chosen];
+    options->ignores_given = true;
     return 0;
 }
 
@@ -109,6 +141,7 @@ static int add_capacity(struct simulate_options *options, const char *text)
             return options_refuse("capacities", text, "not a whole number of objects or bytes");
         }
         capacity.absolute = (uint64_t)value;
+        capacity.names_bytes = *end != '\0';
     }
     if (options->n_capacities == SIMULATE_CAPACITIES_MAX) {
         return options_refuse("capacities", text, "too many");
@@ -136,16 +169,17 @@ static int each_part(struct simulate_options *options, const char *text,
     return error;
 }
 
-static int set_threads(struct simulate_options *options, const char *text)
+static int set_count(const char *option, const char *text, size_t most, size_t *ret_count)
 {
-    char *end = NULL;
+    char *end = NULL, why[64];
 
     errno = 0;
     unsigned long n = strtoul(text, &end, 10);
-    if (errno != 0 || *end != '\0' || n < 1 || n > SIMULATE_THREADS_MAX || *text == '-') {
-        return options_refuse("threads", text, "not a whole number from 1 to 256");
+    if (errno != 0 || *end != '\0' || n < 1 || n > most || *text == '-') {
+        snprintf(why, sizeof(why), "not a whole number from 1 to %zu", most);
+        return options_refuse(option, text, why);
     }
-    options->threads = n;
+    *ret_count = n;
     return 0;
 }
 
@@ -157,12 +191,16 @@ static int set_option(struct simulate_options *options, int flag, const char *te
 
     switch (flag) {
     case 'p':
+        options->policies_chosen |= *text != '\0';
+        return each_part(options, text, add_policy_named);
+    case 'y':
         return each_part(options, text, add_policy_named);
     case 'c':
         return each_part(options, text, add_capacity);
     case 'b':
         chosen = options_choose("by", text, units);
         options->by_bytes = chosen == 1;
+        options->unit_given = true;
         return chosen < 0 ? -1 : 0;
     case 'f':
         chosen = options_choose("format", text, formats);
@@ -178,7 +216,20 @@ static int set_option(struct simulate_options *options, int flag, const char *te
         options->generate = text;
         return 0;
     case 't':
-        return set_threads(options, text);
+        return set_count("threads", text, SIMULATE_THREADS_MAX, &options->threads);
+    case 'n':
+        return set_count("rounds", text, STATISTICS_ROUNDS_MAX, &options->rounds);
+    case 'i':
+        return each_part(options, text, add_ignored);
+    case 'C':
+        options->reader.columns = text;
+        return 0;
+    case 'F':
+        options->reader.format = text;
+        return 0;
+    case 'r':
+        options->report = text;
+        return 0;
     default:
         return -1; /* getopt has printed the mistake */
     }
@@ -195,8 +246,12 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
         fprintf(stderr, "tierbench: give one trace file, or --generate (see --help)\n");
         return -1;
     }
-    if (options->n_policies == 0 && add_policy_named(options, "all") != 0) {
+    if ((!options->policies_chosen || options->n_policies == 0) &&
+        add_policy_named(options, "all") != 0) {
         return -1;
+    }
+    for (size_t i = 0; i < options->n_capacities && !options->unit_given; i++) {
+        options->by_bytes |= options->capacities[i].names_bytes;
     }
     if (options->n_capacities == 0) {
         return each_part(options, CAPACITIES_DEFAULT, add_capacity);
@@ -207,15 +262,27 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
 int simulate_options_parse(struct simulate_options *options, int argc, char **argv)
 {
     static const struct option flags[] = {
-        {"policies", required_argument, NULL, 'p'}, {"capacities", required_argument, NULL, 'c'},
-        {"by", required_argument, NULL, 'b'},       {"format", required_argument, NULL, 'f'},
-        {"output", required_argument, NULL, 'o'},   {"plot", required_argument, NULL, 'P'},
-        {"generate", required_argument, NULL, 'g'}, {"threads", required_argument, NULL, 't'},
-        {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0},
+        {"policies", required_argument, NULL, 'p'},
+        {"policy", required_argument, NULL, 'y'},
+        {"capacities", required_argument, NULL, 'c'},
+        {"by", required_argument, NULL, 'b'},
+        {"rounds", required_argument, NULL, 'n'},
+        {"ignore", required_argument, NULL, 'i'},
+        {"columns", required_argument, NULL, 'C'},
+        {"trace-format", required_argument, NULL, 'F'},
+        {"format", required_argument, NULL, 'f'},
+        {"output", required_argument, NULL, 'o'},
+        {"report", required_argument, NULL, 'r'},
+        {"plot", required_argument, NULL, 'P'},
+        {"generate", required_argument, NULL, 'g'},
+        {"threads", required_argument, NULL, 't'},
+        {"help", no_argument, NULL, 'h'},
+        {NULL, 0, NULL, 0},
     };
     long cores = sysconf(_SC_NPROCESSORS_ONLN);
 
-    *options = (struct simulate_options){.threads = cores > 0 ? (size_t)cores : 1};
+    *options = (struct simulate_options){
+        .rounds = 1, .output = "", .threads = cores > 0 ? (size_t)cores : 1};
     if (options->threads > SIMULATE_THREADS_MAX) {
         options->threads = SIMULATE_THREADS_MAX;
     }
@@ -229,10 +296,4 @@ int simulate_options_parse(struct simulate_options *options, int argc, char **ar
         }
     }
     return derive_fields(options, argc, argv);
-}
-
-uint64_t simulate_capacity_of(const struct simulate_capacity *capacity, uint64_t whole)
-{
-    return capacity->share > 0 ? (uint64_t)llround(capacity->share * (double)whole)
-                               : capacity->absolute;
 }

@@ -2,6 +2,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_OPTIONS_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_OPTIONS_H
 
+#include "tierbench/trace/reader.h"
 #include "tiers/policy.h"
 
 #include <stdbool.h>
@@ -17,6 +18,7 @@
 struct simulate_capacity {
     double share; /* 0: use the absolute number */
     uint64_t absolute;
+    bool names_bytes; /* It has a unit such as MiB */
 };
 
 struct simulate_policy {
@@ -24,26 +26,32 @@ struct simulate_policy {
     const struct policy_type *type;
 };
 
+/* The words of --ignore. */
+enum { SIMULATE_DELETES = 1, SIMULATE_RESIZES = 2, SIMULATE_TTL = 4 };
+
 struct simulate_options {
     const char *trace; /* A file; NULL: generate a trace */
+    struct trace_reader_options reader;
     const char *generate;
     struct simulate_policy policies[SIMULATE_POLICIES_MAX];
     size_t n_policies;
+    bool policies_chosen; /* Else all built-in ones run */
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     bool by_bytes;
+    bool unit_given;    /* By --by */
+    bool ignores_given; /* Else the format of the trace decides */
+    unsigned ignores;
+    size_t rounds;
     enum { SIMULATE_TABLE, SIMULATE_CSV, SIMULATE_JSON } format;
-    const char *output; /* NULL: standard output */
+    const char *output; /* Empty: standard output */
     const char *plot;   /* NULL: no chart */
+    const char *report; /* NULL: no page */
     size_t threads;
 };
 
 /* Returns 0 to go on, 1 after printing the help, or -1 after a message about a mistake on stderr.
  * Texts are borrowed from argv. */
 int simulate_options_parse(struct simulate_options *options, int argc, char **argv);
-
-/* Returns the capacity in objects or bytes, if the trace has `whole` of them. 0 if it is less than
- * one. */
-uint64_t simulate_capacity_of(const struct simulate_capacity *capacity, uint64_t whole);
 
 #endif

@@ -1,123 +1,73 @@
-/* `tierbench simulate`: loads the trace once, runs each policy with each capacity on all cores, and
- * reports. It names and skips capacities below one object or byte. */
+/* `tierbench simulate`: checks the files for its reports, runs the study, and writes them. */
 #include "tierbench/simulate/simulate.h"
 
-#include "tierbench/simulate/jobs.h"
-#include "tierbench/simulate/options.h"
+#include "tierbench/base/output.h"
+#include "tierbench/base/plot.h"
+#include "tierbench/page/page.h"
+#include "tierbench/simulate/export.h"
+#include "tierbench/simulate/findings.h"
 #include "tierbench/simulate/report.h"
-#include "tierbench/trace/generate.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-static int open_trace(const struct simulate_options *options, struct trace *ret_trace)
+static int check_files(const struct simulate_options *options)
 {
-    char error_text[512];
-    int error = options->trace != NULL
-                    ? trace_load(options->trace, ret_trace, error_text, sizeof(error_text))
-                    : trace_generate(options->generate, ret_trace, error_text, sizeof(error_text));
-
-    if (error != 0) {
-        fprintf(stderr, "tierbench: %s\n", error_text);
-        return error;
-    }
-    if (ret_trace->n_accesses == 0) {
-        fprintf(stderr, "tierbench: the trace has no reads or writes\n");
-        trace_close(ret_trace);
+    if (output_check(options->output) != 0 ||
+        (options->report != NULL && page_check(options->report) != 0)) {
         return -1;
     }
-    return 0;
+    return options->plot != NULL ? plot_check(options->plot) : 0;
 }
 
-/* Makes the jobs in the order of the report, without capacities below one. Returns NULL after a
- * message on stderr. */
-static struct simulate_job *make_jobs(struct simulate_options *options, const struct trace *trace)
+static void warn(const struct study *study)
 {
-    uint64_t whole = options->by_bytes ? trace->unique_bytes : trace->n_keys;
-    struct simulate_job *jobs = calloc(options->n_capacities * options->n_policies, sizeof(*jobs));
-    size_t n = 0;
+    json_t *warnings = simulate_warnings(study);
 
-    if (jobs == NULL) {
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        fprintf(stderr, "tierbench: %s\n", json_string_value(json_array_get(warnings, i)));
+    }
+    json_decref(warnings);
+}
+
+/* Writes each report, also if another one fails. */
+static int write_reports(const struct study *study)
+{
+    const struct simulate_options *options = study->options;
+    json_t *results = simulate_json(study);
+
+    if (results == NULL) {
         fprintf(stderr, "tierbench: out of memory\n");
-        return NULL;
+        return -1;
     }
-    for (size_t c = 0; c < options->n_capacities; c++) {
-        uint64_t capacity = simulate_capacity_of(&options->capacities[c], whole);
-        if (capacity == 0) {
-            fprintf(stderr,
-                    "tierbench: skipped capacity %g%%: it is less than one of %" PRIu64 "\n",
-                    options->capacities[c].share * 100, whole);
-            continue;
-        }
-        for (size_t i = 0; i < options->n_policies; i++) {
-            jobs[n++].simulation = (struct simulation){
-                .trace = trace,
-                .policy = options->policies[i].type,
-                .capacity = capacity,
-                .by_bytes = options->by_bytes,
-            };
-        }
+    int error =
+        options->format == SIMULATE_JSON  ? output_write(options->output, output_json, results)
+        : options->format == SIMULATE_CSV ? output_write(options->output, simulate_csv, study)
+                                          : output_write(options->output, simulate_table, study);
+    if (options->report != NULL && page_write(results, options->report) != 0) {
+        error = -1;
     }
-    options->n_capacities = n / options->n_policies;
-    if (n == 0) {
-        fprintf(stderr, "tierbench: no capacity is left to simulate\n");
-        free(jobs);
-        return NULL;
+    if (options->plot != NULL && simulate_plot(study, options->plot) != 0) {
+        error = -1;
     }
-    return jobs;
-}
-
-static int write_report(const struct simulate_report *report, const char *path)
-{
-    FILE *out = path == NULL ? stdout : fopen(path, "w");
-    int error = -1;
-
-    if (out != NULL) {
-        error = simulate_report_write(report, out);
-        if (out != stdout && fclose(out) != 0) {
-            error = -1;
-        }
-    }
-    if (error != 0) {
-        fprintf(stderr, "tierbench: %s: %s\n", path == NULL ? "standard output" : path,
-                strerror(errno));
-    }
+    json_decref(results);
     return error;
 }
 
 int simulate_main(int argc, char **argv)
 {
     struct simulate_options options;
-    struct trace trace = {0};
-    struct simulate_job *jobs = NULL;
-    int result = 1, parsed = simulate_options_parse(&options, argc, argv);
+    struct study study;
+    int parsed = simulate_options_parse(&options, argc, argv);
 
     if (parsed != 0) {
         return parsed > 0 ? 0 : 2;
     }
-    if (open_trace(&options, &trace) != 0) {
+    if (check_files(&options) != 0) {
         return 1;
     }
-    jobs = make_jobs(&options, &trace);
-    if (jobs == NULL) {
-        goto out;
+    int error = study_run(&study, &options);
+    if (error == 0) {
+        warn(&study);
+        error = write_reports(&study);
     }
-    if (simulate_jobs_run(jobs, options.n_capacities * options.n_policies, options.threads) != 0) {
-        fprintf(stderr, "tierbench: out of memory; use fewer --threads\n");
-        goto out;
-    }
-    struct simulate_report report = {.options = &options, .trace = &trace, .jobs = jobs};
-    if (write_report(&report, options.output) != 0 ||
-        (options.plot != NULL && simulate_report_plot(&report, options.plot) != 0)) {
-        goto out;
-    }
-    result = 0;
-
-out:
-    free(jobs);
-    trace_close(&trace);
-    return result;
+    study_close(&study);
+    return error == 0 ? 0 : 1;
 }

@@ -1,94 +1,212 @@
-/* See simulator.h. Nodes are in an array by key number, so that an access needs no hashing. */
+/* See simulator.h. The loop asks for the buckets of later requests in advance, so that their waits
+ * for memory overlap. */
 #include "tierbench/simulate/simulator.h"
 
+#include "tierbench/simulate/entries.h"
+
 #include <assert.h>
+#include <errno.h>
 #include <stdlib.h>
 
-#define PROGRESS_REQUESTS ((size_t)1 << 16)
+#define LOOK_AHEAD        12
+#define PART_REQUESTS_MIN 500
+#define US_PER_SECOND     UINT64_C(1000000)
+#define NEVER             UINT64_MAX
 
-struct run {
-    const struct policy_type *type;
+struct cache {
+    struct simulation settings;
     struct policy *policy;
-    struct policy_node *nodes; /* By key number; the policy's lists link the cached ones */
-    uint64_t capacity;
+    struct entries entries;
     uint64_t used;
+    struct simulation_result result;
+    struct trace_block block;
 };
 
-static void make_room(struct run *run, uint32_t size)
+static void remove_entry(struct cache *cache, struct policy_node *node, bool evicted)
 {
-    while (run->used + size > run->capacity) {
-        struct policy_node *victim = run->type->victim(run->policy);
-        assert(victim != NULL);
-        run->used -= victim->size;
-        run->type->remove(run->policy, victim, true);
-    }
+    cache->used -= node->size;
+    cache->settings.policy->remove(cache->policy, node, evicted);
+    entries_remove(&cache->entries, node->key_hash);
 }
 
-static void admit_key(struct run *run, struct policy_node *node)
+static int admit_key(struct cache *cache, uint64_t hash, uint32_t size, uint64_t expires_us)
 {
-    if (node->size > run->capacity ||
-        (run->type->admits != NULL && !run->type->admits(run->policy, node->size))) {
-        return;
+    const struct policy_type *type = cache->settings.policy;
+
+    if (size > cache->settings.capacity ||
+        (type->admits != NULL && !type->admits(cache->policy, size))) {
+        return 0;
     }
-    if (run->type->prepare != NULL) {
-        run->type->prepare(run->policy, node->key_hash, node->size);
+    if (type->prepare != NULL) {
+        type->prepare(cache->policy, hash, size);
     }
-    make_room(run, node->size);
-    run->type->insert(run->policy, node);
-    run->used += node->size;
+    while (cache->used + size > cache->settings.capacity) {
+        struct policy_node *victim = type->victim(cache->policy);
+        assert(victim != NULL);
+        remove_entry(cache, victim, true);
+    }
+    uint32_t number = entries_add(&cache->entries, hash, size);
+    if (number == ENTRIES_NONE) {
+        return -ENOMEM;
+    }
+    if (cache->entries.expire) {
+        *entries_expires_us(&cache->entries, number) = expires_us;
+    }
+    type->insert(cache->policy, entries_node(&cache->entries, number));
+    cache->used += size;
+    return 0;
+}
+
+static uint64_t expiry_of(const struct trace_view *view, size_t i)
+{
+    if (view->ttls_s == NULL || view->ttls_s[i] == 0) {
+        return NEVER;
+    }
+    return view->times_us[i] + view->ttls_s[i] * US_PER_SECOND;
+}
+
+/* Replays request `i` of the view, a read or a write. `number` is its key's entry, if any. */
+static int replay_access(struct cache *cache, const struct trace_view *view, size_t i,
+                         uint32_t number)
+{
+    struct entries *entries = &cache->entries;
+    uint32_t size = cache->settings.by_bytes ? view->sizes[i] : 1;
+
+    cache->result.accesses++;
+    cache->result.bytes += view->sizes[i];
+    if (number != ENTRIES_NONE && view->ttls_s != NULL &&
+        *entries_expires_us(entries, number) <= view->times_us[i]) {
+        cache->result.expired++;
+        remove_entry(cache, entries_node(entries, number), false);
+        number = ENTRIES_NONE;
+    }
+    if (number == ENTRIES_NONE) {
+        cache->result.misses++;
+        cache->result.missed_bytes += view->sizes[i];
+        return admit_key(cache, view->hashes[i], size, expiry_of(view, i));
+    }
+    struct policy_node *node = entries_node(entries, number);
+    if (node->size != size && view->ops[i] == 'w') {
+        remove_entry(cache, node, false);
+        return admit_key(cache, view->hashes[i], size, expiry_of(view, i));
+    }
+    if (view->ttls_s != NULL && view->ops[i] == 'w') {
+        *entries_expires_us(entries, number) = expiry_of(view, i);
+    }
+    cache->settings.policy->hit(cache->policy, node);
+    return 0;
+}
+
+static int replay_view(struct cache *cache, const struct trace_view *view)
+{
+    int error = 0;
+
+    for (size_t i = 0; i < view->n && error == 0; i++) {
+        if (i + LOOK_AHEAD < view->n) {
+            __builtin_prefetch(entries_home(&cache->entries, view->hashes[i + LOOK_AHEAD]));
+        }
+        uint32_t number = entries_find(&cache->entries, view->hashes[i]);
+        if (view->ops[i] != 'd') {
+            error = replay_access(cache, view, i, number);
+        } else if (number != ENTRIES_NONE && !cache->settings.ignores_deletes) {
+            remove_entry(cache, entries_node(&cache->entries, number), false);
+        }
+    }
+    return error;
+}
+
+/* Maps each hash to another one, and no two to the same. */
+static void rehash_view(struct cache *cache, struct trace_view *view)
+{
+    for (size_t i = 0; i < view->n; i++) {
+        uint64_t hash = (view->hashes[i] + cache->settings.hash_seed) * 0xd6e8feb86659fd93u;
+        hash = (hash ^ hash >> 32) * 0xd6e8feb86659fd93u;
+        cache->block.hashes[i] = hash ^ hash >> 32;
+    }
+    view->hashes = cache->block.hashes;
 }
 
 /* Replays the requests [from, to). */
-static void replay_trace(struct run *run, const struct trace *trace, size_t from, size_t to,
-                         struct simulation_result *result)
+static int replay_part(struct cache *cache, uint64_t from, uint64_t to)
 {
-    for (size_t i = from; i < to; i++) {
-        uint32_t key = trace->requests[i].key, size = trace->key_sizes[key];
-        if (trace->requests[i].op == 'd') {
-            continue;
+    const struct simulation *settings = &cache->settings;
+    unsigned columns = 1u << TRACE_HASHES | 1u << TRACE_SIZES | 1u << TRACE_OPS |
+                       (cache->entries.expire ? 1u << TRACE_TIMES | 1u << TRACE_TTLS : 0);
+
+    while (from < to) {
+        struct trace_view view;
+        int error = trace_view(settings->trace, from, to, columns, &cache->block, &view);
+        if (error != 0) {
+            return error;
         }
-        result->bytes += size;
-        if (run->nodes[key].list != 0) {
-            run->type->hit(run->policy, &run->nodes[key]);
-            continue;
+        if (settings->hash_seed != 0) {
+            rehash_view(cache, &view);
         }
-        result->misses++;
-        result->missed_bytes += size;
-        admit_key(run, &run->nodes[key]);
+        error = replay_view(cache, &view);
+        if (error != 0) {
+            return error;
+        }
+        if (settings->requests_done != NULL) {
+            atomic_fetch_add_explicit(settings->requests_done, view.n, memory_order_relaxed);
+        }
+        from += view.n;
     }
+    return 0;
+}
+
+size_t simulation_parts(const struct trace *trace)
+{
+    uint64_t n = trace->n_requests / PART_REQUESTS_MIN;
+
+    return n < 1 ? 1 : n < SIMULATION_PARTS_MAX ? (size_t)n : SIMULATION_PARTS_MAX;
+}
+
+uint64_t simulation_part_end(const struct trace *trace, size_t i)
+{
+    return trace->n_requests * (i + 1) / simulation_parts(trace);
+}
+
+static uint64_t entries_expected(const struct simulation *simulation)
+{
+    const struct trace *trace = simulation->trace;
+    uint64_t whole = simulation->by_bytes ? trace->unique_bytes : trace->n_keys;
+
+    if (simulation->capacity >= whole) {
+        return trace->n_keys;
+    }
+    return (uint64_t)((double)simulation->capacity / (double)whole * (double)trace->n_keys);
 }
 
 int simulation_run(const struct simulation *simulation, struct simulation_result *ret_result)
 {
     const struct trace *trace = simulation->trace;
-    struct simulation_result result = {.accesses = trace->n_accesses};
-    struct run run = {.type = simulation->policy, .capacity = simulation->capacity};
-    int error = -1;
+    struct cache *cache = calloc(1, sizeof(*cache));
 
-    run.policy = run.type->create(run.capacity);
-    run.nodes = calloc(trace->n_keys_all, sizeof(*run.nodes));
-    if (run.policy == NULL || (run.nodes == NULL && trace->n_keys_all > 0)) {
-        goto out;
+    if (cache == NULL) {
+        return -ENOMEM;
     }
-    for (size_t i = 0; i < trace->n_keys_all; i++) {
-        run.nodes[i].key_hash = trace->key_hashes[i];
-        run.nodes[i].size = simulation->by_bytes ? trace->key_sizes[i] : 1;
+    cache->settings = *simulation;
+    bool expire = trace->columns[TRACE_TTLS] != NULL && !simulation->ignores_ttls;
+    int error = entries_init(&cache->entries, entries_expected(simulation), expire);
+    if (error == 0) {
+        cache->policy = simulation->policy->create(simulation->capacity);
+        error = cache->policy != NULL ? 0 : -ENOMEM;
     }
-    for (size_t from = 0; from < trace->n_requests; from += PROGRESS_REQUESTS) {
-        size_t left = trace->n_requests - from;
-        size_t n = left < PROGRESS_REQUESTS ? left : PROGRESS_REQUESTS;
-        replay_trace(&run, trace, from, from + n, &result);
-        if (simulation->requests_done != NULL) {
-            atomic_fetch_add_explicit(simulation->requests_done, n, memory_order_relaxed);
-        }
+    struct simulation_result *result = &cache->result;
+    for (size_t i = 0; i < simulation_parts(trace) && error == 0; i++) {
+        struct simulation_part before = {result->accesses, result->misses};
+        error = replay_part(cache, i > 0 ? simulation_part_end(trace, i - 1) : 0,
+                            simulation_part_end(trace, i));
+        result->parts[i].accesses = result->accesses - before.accesses;
+        result->parts[i].misses = result->misses - before.misses;
     }
-    *ret_result = result;
-    error = 0;
-
-out:
-    if (run.policy != NULL) {
-        run.type->destroy(run.policy);
+    if (error == 0) {
+        *ret_result = *result;
     }
-    free(run.nodes);
+    if (cache->policy != NULL) {
+        simulation->policy->destroy(cache->policy);
+    }
+    entries_close(&cache->entries);
+    free(cache);
     return error;
 }

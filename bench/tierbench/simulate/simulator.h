@@ -1,5 +1,12 @@
 /* Replays a trace through one eviction policy and counts the misses. It uses the hot tier's own
- * policy code, but no engine and no I/O. Any thread; each simulation runs on one thread. */
+ * policy code, but no engine. Any thread; each simulation runs on one thread.
+ *
+ * - Each read and write is an access. A miss inserts the key.
+ * - A write with another size replaces the entry, as in the hot tier. It still counts as a hit.
+ * - A write sets or clears the TTL. An access after its end is a miss. An expired entry keeps its
+ *   room until then, or until it is evicted.
+ * - A delete removes the entry, and is no access.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_SIMULATOR_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_SIMULATOR_H
 
@@ -9,12 +16,17 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#define SIMULATION_PARTS_MAX 20
+
 struct simulation {
     const struct trace *trace;
     const struct policy_type *policy;
     uint64_t capacity;
-    bool by_bytes;                /* The capacity counts bytes; else every key has size 1 */
-    atomic_size_t *requests_done; /* Updated from time to time, for a progress bar; may be NULL */
+    bool by_bytes; /* The capacity counts bytes; else every key has size 1 */
+    bool ignores_deletes;
+    bool ignores_ttls;
+    uint64_t hash_seed;              /* Other than 0: the policy sees other hashes of the keys */
+    _Atomic uint64_t *requests_done; /* Updated from time to time, for a progress bar; or NULL */
 };
 
 struct simulation_result {
@@ -22,10 +34,18 @@ struct simulation_result {
     uint64_t misses;
     uint64_t bytes;
     uint64_t missed_bytes;
+    uint64_t expired; /* Misses that found an expired entry */
+    struct simulation_part {
+        uint64_t accesses;
+        uint64_t misses;
+    } parts[SIMULATION_PARTS_MAX];
 };
 
-/* Each r or w is an access, and a miss inserts the key. d is skipped. Returns 0, or -1 if out of
- * memory. */
+/* A trace is cut into this number of equal parts, and part `i` ends before this request. */
+size_t simulation_parts(const struct trace *trace);
+uint64_t simulation_part_end(const struct trace *trace, size_t i);
+
+/* Returns 0 or a negative errno, for trace_explain(). */
 int simulation_run(const struct simulation *simulation, struct simulation_result *ret_result);
 
 #endif

@@ -3,7 +3,9 @@
 #include "tierbench/trace/generate.h"
 
 #include "tierbench/base/text.h"
+#include "tierbench/trace/builder.h"
 
+#include <errno.h>
 #include <math.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -158,7 +160,7 @@ static int generate_zipf(const struct recipe *recipe, struct trace_builder *buil
     size_t n = (size_t)recipe->keys;
     uint64_t scan_first = n > SCAN_RANK_LEAST ? n : SCAN_RANK_LEAST;
     double *distribution = zipf_distribution(n, recipe->theta);
-    int error = distribution == NULL ? -1 : 0;
+    int error = distribution == NULL ? -ENOMEM : 0;
 
     for (uint64_t i = 0; i < requests && error == 0; i++) {
         bool scans = period > 0 && (double)(i % period) < recipe->scan && (i % period) % 2 == 1;
@@ -262,12 +264,11 @@ static int set_fields(const struct generator *generator, const char *text,
     return 0;
 }
 
-int trace_generate(const char *text, struct trace *ret_trace, char *error_text,
-                   size_t error_text_size)
+int trace_generate(const char *text, uint64_t round, const struct trace_options *options,
+                   struct trace *ret_trace, char *error_text, size_t error_text_size)
 {
     size_t name_length = strcspn(text, ":");
     const struct generator *generator = generator_find(text, name_length);
-    struct trace_builder *builder = NULL;
     struct recipe recipe;
 
     if (generator == NULL) {
@@ -277,15 +278,21 @@ int trace_generate(const char *text, struct trace *ret_trace, char *error_text,
     if (error != 0) {
         return error;
     }
-    builder = trace_builder_new();
-    error = builder == NULL            ? -1
+    recipe.seed += (double)round;
+    struct trace_builder *builder = trace_builder_new(options);
+    error = builder == NULL            ? -ENOMEM
             : generator->kind == SHIFT ? generate_shift(&recipe, builder)
                                        : generate_zipf(&recipe, builder);
-    if (error != 0) {
+    if (error == 0) {
+        error = trace_builder_finish(builder, ret_trace);
+    } else {
         trace_builder_free(builder);
-        return fail(error_text, error_text_size, "%s: the trace does not fit into memory", text);
     }
-    trace_builder_finish(builder, ret_trace);
+    if (error != 0) {
+        trace_explain(error, text, error_text, error_text_size);
+        return -1;
+    }
+    ret_trace->seed = (uint64_t)recipe.seed;
     return 0;
 }
 

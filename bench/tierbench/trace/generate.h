@@ -10,9 +10,10 @@
 #include <stdio.h>
 
 /* Makes the trace that `text` describes: NAME[:FIELD=VALUE,...], for example
- * "zipf:keys=1000,theta=0.9". Returns 0, or -1 with one sentence in error_text. */
-int trace_generate(const char *text, struct trace *ret_trace, char *error_text,
-                   size_t error_text_size);
+ * "zipf:keys=1000,theta=0.9". Its seed is that of the text plus `round`. Returns 0, or -1 with one
+ * sentence in error_text. */
+int trace_generate(const char *text, uint64_t round, const struct trace_options *options,
+                   struct trace *ret_trace, char *error_text, size_t error_text_size);
 
 /* Prints the names with their fields and defaults, for a help text. */
 void trace_generate_help(FILE *out);

@@ -1,184 +1,114 @@
-/* See trace.h. Builds a trace and its table of keys; read.c reads files. One thread. After a
- * failure the builder is unchanged. */
+/* See trace.h. Each column is a spool; builder.c fills them. */
 #include "tierbench/trace/trace.h"
 
-#include <stdlib.h>
+#include "tierbench/trace/spool.h"
+
+#include <errno.h>
+#include <stdio.h>
 #include <string.h>
-#include <xxhash.h>
 
-/* Facts known about a key. */
-enum { KEY_ACCESSED = 1, KEY_SIZED = 2 }; /* Both by a read or a write */
-
-struct trace_builder {
-    struct trace trace;
-    size_t requests_capacity;
-    size_t keys_capacity;
-    uint32_t *table; /* Key number + 1, by hash with open addressing; 0 if free */
-    size_t table_size;
-    unsigned char *known; /* By key number: KEY_ bits */
+static const size_t value_bytes[TRACE_COLUMNS] = {
+    [TRACE_HASHES] = sizeof(uint64_t), [TRACE_SIZES] = sizeof(uint32_t),
+    [TRACE_OPS] = sizeof(char),        [TRACE_NUMBERS] = sizeof(uint32_t),
+    [TRACE_TIMES] = sizeof(uint64_t),  [TRACE_TTLS] = sizeof(uint32_t),
 };
 
-struct trace_builder *trace_builder_new(void)
+static const void *read_column(const struct trace *trace, enum trace_column column, uint64_t from,
+                               size_t n, void *buffer)
 {
-    struct trace_builder *builder = calloc(1, sizeof(*builder));
-
-    if (builder == NULL) {
-        return NULL;
-    }
-    builder->table_size = 1u << 16;
-    builder->table = calloc(builder->table_size, sizeof(*builder->table));
-    if (builder->table == NULL) {
-        free(builder);
-        return NULL;
-    }
-    return builder;
+    return spool_read(trace->columns[column], from * value_bytes[column], n * value_bytes[column],
+                      buffer);
 }
 
-void trace_builder_free(struct trace_builder *builder)
+int trace_view(const struct trace *trace, uint64_t from, uint64_t to, unsigned columns,
+               struct trace_block *block, struct trace_view *ret_view)
 {
-    if (builder == NULL) {
-        return;
-    }
-    trace_close(&builder->trace);
-    free(builder->table);
-    free(builder->known);
-    free(builder);
-}
+    void *const buffers[TRACE_COLUMNS] = {
+        [TRACE_HASHES] = block->hashes,  [TRACE_SIZES] = block->sizes,
+        [TRACE_OPS] = block->ops,        [TRACE_NUMBERS] = block->numbers,
+        [TRACE_TIMES] = block->times_us, [TRACE_TTLS] = block->ttls_s,
+    };
+    const void *found[TRACE_COLUMNS] = {0};
+    size_t n = to - from < TRACE_BLOCK_REQUESTS ? (size_t)(to - from) : TRACE_BLOCK_REQUESTS;
 
-static int grow_table(struct trace_builder *builder)
-{
-    size_t size = builder->table_size * 2;
-    uint32_t *table = calloc(size, sizeof(*table));
-
-    if (table == NULL) {
-        return -1;
-    }
-    for (size_t i = 0; i < builder->trace.n_keys_all; i++) {
-        size_t slot = builder->trace.key_hashes[i] & (size - 1);
-        while (table[slot] != 0) {
-            slot = (slot + 1) & (size - 1);
+    for (enum trace_column column = 0; column < TRACE_COLUMNS; column++) {
+        if ((columns & 1u << column) == 0 || trace->columns[column] == NULL) {
+            continue;
         }
-        table[slot] = (uint32_t)i + 1;
+        found[column] = read_column(trace, column, from, n, buffers[column]);
+        if (found[column] == NULL) {
+            return -errno;
+        }
     }
-    free(builder->table);
-    builder->table = table;
-    builder->table_size = size;
+    *ret_view = (struct trace_view){.n = n,
+                                    .hashes = found[TRACE_HASHES],
+                                    .sizes = found[TRACE_SIZES],
+                                    .ops = found[TRACE_OPS],
+                                    .numbers = found[TRACE_NUMBERS],
+                                    .times_us = found[TRACE_TIMES],
+                                    .ttls_s = found[TRACE_TTLS]};
     return 0;
 }
 
-static int grow_keys(struct trace_builder *builder)
+int trace_get(const struct trace *trace, enum trace_column column, uint64_t from, size_t n,
+              void *ret_values)
 {
-    size_t capacity = builder->keys_capacity == 0 ? 1024 : builder->keys_capacity * 2;
-    void *grown;
+    const void *values = read_column(trace, column, from, n, ret_values);
 
-    if ((grown = realloc(builder->trace.key_hashes, capacity * sizeof(uint64_t))) == NULL) {
-        return -1;
+    if (values == NULL) {
+        return -errno;
     }
-    builder->trace.key_hashes = grown;
-    if ((grown = realloc(builder->trace.key_sizes, capacity * sizeof(uint32_t))) == NULL) {
-        return -1;
-    }
-    builder->trace.key_sizes = grown;
-    if ((grown = realloc(builder->known, capacity)) == NULL) {
-        return -1;
-    }
-    builder->known = grown;
-    builder->keys_capacity = capacity;
-    return 0;
-}
-
-/* Returns the number of the key with this hash, and adds the key if necessary. Returns a negative
- * number if out of memory. */
-static int64_t key_number(struct trace_builder *builder, uint64_t hash)
-{
-    struct trace *trace = &builder->trace;
-    size_t slot = hash & (builder->table_size - 1);
-
-    while (builder->table[slot] != 0) {
-        if (trace->key_hashes[builder->table[slot] - 1] == hash) {
-            return builder->table[slot] - 1;
-        }
-        slot = (slot + 1) & (builder->table_size - 1);
-    }
-    if (trace->n_keys_all == builder->keys_capacity && grow_keys(builder) != 0) {
-        return -1;
-    }
-    trace->key_hashes[trace->n_keys_all] = hash;
-    trace->key_sizes[trace->n_keys_all] = 1;
-    builder->known[trace->n_keys_all] = 0;
-    builder->table[slot] = (uint32_t)trace->n_keys_all + 1;
-    trace->n_keys_all++;
-    if (trace->n_keys_all * 2 > builder->table_size && grow_table(builder) != 0) {
-        return -1;
-    }
-    return (int64_t)trace->n_keys_all - 1;
-}
-
-/* A size from a delete counts until a read or write names one. That one stays. */
-static void size_key(struct trace_builder *builder, uint32_t key, uint32_t size, char op)
-{
-    struct trace *trace = &builder->trace;
-
-    if ((builder->known[key] & KEY_SIZED) != 0) {
-        return;
-    }
-    if ((builder->known[key] & KEY_ACCESSED) != 0) {
-        trace->unique_bytes += (uint64_t)size - trace->key_sizes[key];
-    }
-    trace->key_sizes[key] = size;
-    if (op != 'd') {
-        builder->known[key] |= KEY_SIZED;
-    }
-}
-
-int trace_builder_add_hashed(struct trace_builder *builder, uint64_t hash, int64_t size, char op)
-{
-    struct trace *trace = &builder->trace;
-    int64_t key = key_number(builder, hash);
-
-    if (key < 0 || key >= UINT32_MAX) {
-        return -1;
-    }
-    if (trace->n_requests == builder->requests_capacity) {
-        size_t capacity = trace->n_requests == 0 ? 4096 : trace->n_requests * 2;
-        void *grown = realloc(trace->requests, capacity * sizeof(*trace->requests));
-        if (grown == NULL) {
-            return -1;
-        }
-        trace->requests = grown;
-        builder->requests_capacity = capacity;
-    }
-    trace->requests[trace->n_requests++] = (struct trace_request){(uint32_t)key, op};
-    if (size >= 0) {
-        size_key(builder, (uint32_t)key, (uint32_t)size, op);
-    }
-    if (op != 'd') {
-        trace->n_accesses++;
-        if ((builder->known[key] & KEY_ACCESSED) == 0) {
-            builder->known[key] |= KEY_ACCESSED;
-            trace->n_keys++;
-            trace->unique_bytes += trace->key_sizes[key];
-        }
+    if (values != ret_values) {
+        memcpy(ret_values, values, n * value_bytes[column]);
     }
     return 0;
 }
 
-int trace_builder_add(struct trace_builder *builder, uint64_t key, uint32_t size, char op)
+int trace_set(struct trace *trace, enum trace_column column, uint64_t from, size_t n,
+              const void *values)
 {
-    return trace_builder_add_hashed(builder, XXH3_64bits(&key, sizeof(key)), size, op);
+    return spool_write(trace->columns[column], from * value_bytes[column], values,
+                       n * value_bytes[column]);
 }
 
-void trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace)
+uint64_t trace_time_near_us(const struct trace *trace, uint64_t request)
 {
-    *ret_trace = builder->trace;
-    builder->trace = (struct trace){0};
-    trace_builder_free(builder);
+    if (request + 1 >= trace->n_requests) {
+        return trace->duration_us;
+    }
+    return trace->marks_us[request / trace->mark_stride];
+}
+
+int trace_keep(struct trace *trace, enum trace_column column, size_t memory_requests)
+{
+    trace->columns[column] = spool_new(memory_requests * value_bytes[column]);
+    return trace->columns[column] != NULL ? 0 : -ENOMEM;
+}
+
+void trace_drop(struct trace *trace, enum trace_column column)
+{
+    spool_free(trace->columns[column]);
+    trace->columns[column] = NULL;
 }
 
 void trace_close(struct trace *trace)
 {
-    free(trace->requests);
-    free(trace->key_hashes);
-    free(trace->key_sizes);
+    for (enum trace_column column = 0; column < TRACE_COLUMNS; column++) {
+        trace_drop(trace, column);
+    }
     memset(trace, 0, sizeof(*trace));
+}
+
+void trace_explain(int error, const char *name, char *text, size_t text_size)
+{
+    if (error == -ENOMEM) {
+        snprintf(text, text_size, "%s: out of memory", name);
+    } else if (error == -EOVERFLOW) {
+        snprintf(text, text_size, "%s: the trace has more than 2^32 keys", name);
+    } else {
+        snprintf(text, text_size,
+                 "%s: a trace of this length needs temporary files in %s: %s (TMPDIR names another "
+                 "folder)",
+                 name, spool_folder(), strerror(-error));
+    }
 }

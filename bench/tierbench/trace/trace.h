@@ -1,61 +1,107 @@
-/* Access traces in memory, for the simulator and for replays.
+/* A trace that was read once and can be replayed many times, by several threads at once.
  *
- * A trace file has one request on each line: `KEY [SIZE [OP]]`.
- *
- * - Fields are separated by commas, or by blanks if the line has no comma.
- * - KEY is any word. SIZE is in bytes; the default is 1.
- * - OP is r, w or d, or one of the words read, get, write, put, set, delete. The default is r.
- * - If the first line has a field `key`, it names the columns, in any order. Columns other than
- *   `key`, `size` and `op` are skipped.
- * - Empty lines and lines that begin with # are skipped.
- * - Files compressed with zstd are recognised by their magic number.
- *
- * A key gets the size in the first read or write that names one. A size in a delete counts only if
- * no read or write names one. Keys are numbered in the order in which they appear, so that a
- * simulation needs no hashing.
+ * Requests are kept by columns. The first TRACE_MEMORY_REQUESTS are in memory, and the others in
+ * temporary files. So the memory does not depend on the length of the trace or on its keys.
  */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_TRACE_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_TRACE_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include "tierbench/trace/reader.h"
 
-struct trace_request {
-    uint32_t key; /* Number of the key */
-    char op;      /* r, w or d */
+#define TRACE_MEMORY_REQUESTS ((size_t)1 << 21)
+#define TRACE_MEMORY_KEYS     ((size_t)5 << 18)
+#define TRACE_BLOCK_REQUESTS  8192
+#define TRACE_MARKS           512
+
+enum trace_column {
+    TRACE_HASHES,
+    TRACE_SIZES,
+    TRACE_OPS,
+    TRACE_NUMBERS,
+    TRACE_TIMES,
+    TRACE_TTLS,
+    TRACE_COLUMNS
+};
+
+/* Which size a request has. One that names none always has that of its key; see census.h. */
+enum trace_sizing {
+    TRACE_SIZING_BY_FORMAT, /* Plain traces as TRACE_SIZING_BY_KEY, the others as the next */
+    TRACE_SIZING_BY_REQUEST,
+    TRACE_SIZING_BY_KEY,
+};
+
+struct trace_options {
+    struct trace_reader_options reader;
+    enum trace_sizing sizing;
+    bool numbered; /* Keep the number of each key */
+    bool timed;    /* Keep the times even if no TTL needs them */
+    /* For tests; 0: TRACE_MEMORY_REQUESTS and TRACE_MEMORY_KEYS */
+    size_t memory_requests, memory_keys;
 };
 
 struct trace {
-    struct trace_request *requests;
-    size_t n_requests;
-    size_t n_keys_all;
-    uint64_t *key_hashes; /* By key number; 64 well-mixed bits */
-    uint32_t *key_sizes;  /* By key number; 1 if no request names a size */
+    struct trace_traits traits; /* `sizes`, `times` and `ttls` only if some request has one */
+    uint64_t n_requests;
+    uint64_t n_keys_all;
+    uint64_t n_writes;
     /* Without deletes: */
-    size_t n_accesses;
-    size_t n_keys;
+    uint64_t n_accesses;
+    uint64_t n_keys;
     uint64_t unique_bytes;
+
+    uint64_t seed; /* Of a generated trace */
+    uint64_t duration_us;
+    uint64_t marks_us[TRACE_MARKS]; /* Time of every mark_stride-th request */
+    uint64_t mark_stride;
+    struct spool *columns[TRACE_COLUMNS]; /* NULL if not kept */
 };
 
-/* Reads a trace from a file, as a stream. Returns 0, or -1 with one sentence in error_text. */
-int trace_load(const char *path, struct trace *ret_trace, char *error_text, size_t error_text_size);
+/* Consecutive requests. A column is NULL if it was not asked for, or not kept. */
+struct trace_view {
+    size_t n;
+    const uint64_t *hashes;
+    const uint32_t *sizes;
+    const char *ops;          /* r, w or d */
+    const uint32_t *numbers;  /* Of the keys, below n_keys_all */
+    const uint64_t *times_us; /* Since the first request; they never fall */
+    const uint32_t *ttls_s;
+};
 
-/* Builds a trace step by step: trace_builder_new(), then add requests, then
- * trace_builder_finish(). */
-struct trace_builder;
-/* Returns NULL if out of memory. */
-struct trace_builder *trace_builder_new(void);
-/* Returns 0, or -1 if out of memory or beyond 2^32 - 2 keys. */
-int trace_builder_add(struct trace_builder *builder, uint64_t key, uint32_t size, char op);
-/* The same for a key that is given by 64 well-mixed bits. `size` is negative if the request names
- * none. */
-int trace_builder_add_hashed(struct trace_builder *builder, uint64_t key_hash, int64_t size,
-                             char op);
-/* Hands over the trace and frees the builder. The caller has to close the trace. */
-void trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace);
-/* Frees the builder without a trace. `builder` may be NULL. */
-void trace_builder_free(struct trace_builder *builder);
+/* Room for the requests of a view. */
+struct trace_block {
+    uint64_t hashes[TRACE_BLOCK_REQUESTS];
+    uint64_t times_us[TRACE_BLOCK_REQUESTS];
+    uint32_t sizes[TRACE_BLOCK_REQUESTS];
+    uint32_t numbers[TRACE_BLOCK_REQUESTS];
+    uint32_t ttls_s[TRACE_BLOCK_REQUESTS];
+    char ops[TRACE_BLOCK_REQUESTS];
+};
+
+/* Shows the requests [from, to), at most TRACE_BLOCK_REQUESTS of them. `columns` has the bit
+ * 1 << column for each that the caller needs. The view is valid while `block` is not used again.
+ * Returns 0 or a negative errno. */
+int trace_view(const struct trace *trace, uint64_t from, uint64_t to, unsigned columns,
+               struct trace_block *block, struct trace_view *ret_view);
+
+/* Copies `n` values of a column that is kept. Returns 0 or a negative errno. */
+int trace_get(const struct trace *trace, enum trace_column column, uint64_t from, size_t n,
+              void *ret_values);
+
+/* Stores `n` values of a column that is kept. No other thread may use the trace. Errors as above. */
+int trace_set(struct trace *trace, enum trace_column column, uint64_t from, size_t n,
+              const void *values);
+
+/* Returns the approximate time of a request. Needs no column of times. */
+uint64_t trace_time_near_us(const struct trace *trace, uint64_t request);
+
+/* Begins an empty column. Returns 0 or -ENOMEM. */
+int trace_keep(struct trace *trace, enum trace_column column, size_t memory_requests);
+/* Frees a column that is no longer needed. */
+void trace_drop(struct trace *trace, enum trace_column column);
 
 void trace_close(struct trace *trace);
+
+/* Writes one sentence for a negative errno of these functions or of the builder. */
+void trace_explain(int error, const char *name, char *text, size_t text_size);
 
 #endif

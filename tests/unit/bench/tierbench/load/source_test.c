@@ -111,6 +111,34 @@ static void a_trace_is_repeated_in_its_order_with_its_sizes(void **state)
     source_close(&source);
 }
 
+/* In Twitter's format: time, key, its size, size of the value, client, operation, TTL. */
+static void a_published_trace_brings_its_sizes_times_and_ttls(void **state)
+{
+    static const char ops[] = "wrdrwr";
+    static const uint64_t seconds[] = {0, 4, 5, 6, 7, 60};
+    char path[TEMP_FOLDER_PATH_BYTES + 8];
+    struct source_options options = defaults();
+    struct source source;
+    struct source_cursor cursor;
+    struct source_request request;
+
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    whole_file_write_text(path, "10,a,1,99,7,set,5\n14,a,1,99,7,get,0\n15,a,1,99,7,get,0\n"
+                                "16,a,1,99,7,get,0\n17,a,1,99,7,set,0\n70,a,1,99,7,get,0\n");
+    options.trace = path;
+    options.value_bytes = "";
+    open_source(&source, &options);
+    assert_true(source.timed && source.deletes);
+    source_cursor_init(&cursor, 1);
+    for (size_t i = 0; i < 3 * SOURCE_SHARE; i++) {
+        assert_true(source_next(&source, &cursor, &request));
+        assert_int_equal(request.op, ops[i % 6]);
+        assert_int_equal(request.time_us, (i / 6 * 70 + seconds[i % 6]) * 1000000);
+        assert_int_equal(source_value_bytes(&source, request.key), 100);
+    }
+    source_close(&source);
+}
+
 static void a_key_keeps_its_size_within_the_bounds(void **state)
 {
     struct source_options options = defaults();
@@ -133,7 +161,7 @@ static void a_key_keeps_its_size_within_the_bounds(void **state)
 
 static void nonsense_is_refused_in_a_sentence(void **state)
 {
-    static const char *const sizes[] = {"",  "15",    "9-",    "-9",   "100-50",
+    static const char *const sizes[] = {"0", "15",    "9-",    "-9",   "100-50",
                                         "x", "1-2-3", "17MiB", "trace"};
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         struct source_options options = defaults();
@@ -156,6 +184,7 @@ int main(void)
         cmocka_unit_test(as_many_requests_come_as_asked_for),
         cmocka_unit_test(a_seed_gives_the_same_requests),
         IN_FOLDER(a_trace_is_repeated_in_its_order_with_its_sizes),
+        IN_FOLDER(a_published_trace_brings_its_sizes_times_and_ttls),
         cmocka_unit_test(a_key_keeps_its_size_within_the_bounds),
         cmocka_unit_test(nonsense_is_refused_in_a_sentence),
     };

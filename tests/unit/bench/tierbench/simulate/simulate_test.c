@@ -178,6 +178,8 @@ static void mistakes_are_told_in_one_line(void **state)
         {"--by=keys", "--by keys: must be objects or bytes", 2},
         {"--format=xml", "--format xml: must be table, csv or json", 2},
         {"--threads=0", "--threads 0: not a whole number from 1 to 256", 2},
+        {"--rounds=101", "--rounds 101: not a whole number from 1 to 100", 2},
+        {"--ignore=time", "--ignore time: must be deletes, resizes, ttl or none", 2},
         {"--generate=zap", "no such generator: zap", 1},
         {"--plot=x.pdf", "x.pdf: a plot is a .svg or a .png file", 1},
         {"--output=/nowhere/x", "/nowhere/x: No such file or directory", 1},

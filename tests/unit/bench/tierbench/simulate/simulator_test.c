@@ -10,6 +10,7 @@
 #include "lib/test.h"
 
 #include "tierbench/simulate/jobs.h"
+#include "tierbench/trace/builder.h"
 #include "tierbench/trace/generate.h"
 
 #include <limits.h>
@@ -26,6 +27,7 @@
 #define EXACT    0.0000006
 
 static char error_text[512];
+static const struct trace_options options;
 
 /* How far a miss ratio may be above the reference's, and below it. */
 static const struct tolerance {
@@ -77,8 +79,10 @@ static struct simulate_job *run_all(const struct trace *trace, const uint64_t *c
     assert_non_null(jobs);
     for (size_t c = 0; c < n_capacities; c++) {
         for (size_t p = 0; p < n_policies; p++) {
-            jobs[n++].simulation =
-                (struct simulation){.trace = trace, .policy = types[p], .capacity = capacities[c]};
+            jobs[n++].simulation = (struct simulation){.trace = trace,
+                                                       .policy = types[p],
+                                                       .capacity = capacities[c],
+                                                       .ignores_deletes = true};
         }
     }
     assert_int_equal(simulate_jobs_run(jobs, n, THREADS), 0);
@@ -156,8 +160,9 @@ static void generated_traces_give_the_misses_of_the_reference(void **state)
     for (size_t i = 0; i < sizeof(generated) / sizeof(generated[0]); i++) {
         struct trace trace;
         size_t n_policies = 0;
-        assert_int_equal(
-            trace_generate(generated[i].recipe, &trace, error_text, sizeof(error_text)), 0);
+        assert_int_equal(trace_generate(generated[i].recipe, 0, &options, &trace, error_text,
+                                        sizeof(error_text)),
+                         0);
         struct simulate_job *jobs = run_all(&trace, &generated[i].capacity, 1, &n_policies);
         for (size_t p = 0; p < n_policies; p++) {
             const struct tolerance *tolerance = tolerance_of(jobs[p].simulation.policy->name);
@@ -259,7 +264,7 @@ static void recorded_traces_give_the_misses_of_the_reference(void **state)
             trace_close(&trace);
             snprintf(loaded, sizeof(loaded), "%s", rows[from].trace);
             snprintf(path, sizeof(path), "%s/%s.txt.zst", folder, loaded);
-            if (trace_load(path, &trace, error_text, sizeof(error_text)) != 0) {
+            if (trace_load(path, &options, &trace, error_text, sizeof(error_text)) != 0) {
                 fail_msg("%s", error_text);
             }
         }
@@ -270,34 +275,9 @@ static void recorded_traces_give_the_misses_of_the_reference(void **state)
     assert_int_equal(failed, 0);
 }
 
-static void deletions_are_skipped_and_bytes_are_counted(void **state)
-{
-    struct trace_builder *builder = trace_builder_new();
-    struct trace trace;
-    struct simulation_result result;
-
-    assert_non_null(builder);
-    assert_int_equal(trace_builder_add(builder, 1, 10, 'r'), 0);
-    assert_int_equal(trace_builder_add(builder, 2, 20, 'w'), 0);
-    assert_int_equal(trace_builder_add(builder, 1, 10, 'd'), 0);
-    assert_int_equal(trace_builder_add(builder, 1, 10, 'r'), 0);
-    assert_int_equal(trace_builder_add(builder, 3, 31, 'r'), 0);
-    assert_int_equal(trace_builder_add(builder, 3, 31, 'r'), 0);
-    trace_builder_finish(builder, &trace);
-    struct simulation simulation = {
-        .trace = &trace, .policy = policy_find("lru"), .capacity = 30, .by_bytes = true};
-    assert_int_equal(simulation_run(&simulation, &result), 0);
-    assert_int_equal(result.accesses, 5);
-    assert_int_equal(result.misses, 4);
-    assert_int_equal(result.bytes, 10 + 20 + 10 + 31 + 31);
-    assert_int_equal(result.missed_bytes, 10 + 20 + 31 + 31);
-    trace_close(&trace);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(deletions_are_skipped_and_bytes_are_counted),
         cmocka_unit_test(generated_traces_give_the_misses_of_the_reference),
         cmocka_unit_test(recorded_traces_give_the_misses_of_the_reference),
     };

@@ -1,0 +1,45 @@
+/* See expiry.h. One pass over the trace, on the caller's thread. */
+#include "tierbench/load/expiry.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define US_PER_SECOND UINT64_C(1000000)
+
+/* `ends_us` is by key; 0 if the key does not expire. Returns the request's new operation. */
+static char expire_request(const struct trace_view *view, size_t i, uint64_t *ends_us)
+{
+    uint64_t *end_us = &ends_us[view->numbers[i]];
+    uint64_t named_us =
+        view->ttls_s[i] > 0 ? view->times_us[i] + view->ttls_s[i] * US_PER_SECOND : 0;
+
+    if (view->ops[i] != 'r') {
+        *end_us = view->ops[i] == 'w' ? named_us : 0;
+    } else if (*end_us != 0 && *end_us <= view->times_us[i]) {
+        *end_us = 0;
+        return 'd';
+    }
+    return view->ops[i];
+}
+
+int expiry_apply(struct trace *trace, struct trace_block *block)
+{
+    unsigned columns = 1u << TRACE_OPS | 1u << TRACE_NUMBERS | 1u << TRACE_TIMES | 1u << TRACE_TTLS;
+    uint64_t *ends_us = calloc(trace->n_keys_all, sizeof(*ends_us));
+    int error = ends_us != NULL ? 0 : -ENOMEM;
+    struct trace_view view = {0};
+
+    for (uint64_t from = 0; from < trace->n_requests && error == 0; from += view.n) {
+        error = trace_view(trace, from, trace->n_requests, columns, block, &view);
+        for (size_t i = 0; i < view.n && error == 0; i++) {
+            char op = expire_request(&view, i, ends_us);
+            trace->n_accesses -= op != view.ops[i];
+            block->ops[i] = op;
+        }
+        if (error == 0) {
+            error = trace_set(trace, TRACE_OPS, from, view.n, block->ops);
+        }
+    }
+    free(ends_us);
+    return error;
+}

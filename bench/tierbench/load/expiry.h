@@ -1,0 +1,12 @@
+/* Lets keys expire in a store that is measured faster or slower than the trace was recorded. */
+#ifndef TIERKV_BENCH_TIERBENCH_LOAD_EXPIRY_H
+#define TIERKV_BENCH_TIERBENCH_LOAD_EXPIRY_H
+
+#include "tierbench/trace/trace.h"
+
+/* Turns the first read of a key after the end of its TTL into a delete, by the clock of the trace.
+ * Later reads find nothing until the key is written again. The trace must be numbered and have
+ * TTLs. Takes 8 bytes for each key meanwhile. Returns 0 or a negative errno. */
+int expiry_apply(struct trace *trace, struct trace_block *block);
+
+#endif

@@ -1,0 +1,166 @@
+/* See export.h. Ratios in CSV have 6 digits, as in published papers. One thread. */
+#include "tierbench/simulate/export.h"
+
+#include "tierbench/base/results.h"
+#include "tierbench/simulate/findings.h"
+
+#include <inttypes.h>
+
+#define US_PER_SECOND 1e6
+
+static void write_row(const struct study *study, size_t c, size_t p, FILE *out)
+{
+    const struct study_cell *cell = study_cell(study, c, p);
+    struct interval objects = study_miss_ratio(study, cell, STUDY_BY_OBJECTS);
+    struct interval bytes = study_miss_ratio(study, cell, STUDY_BY_BYTES);
+
+    fprintf(out, "%s,%s,%" PRIu64 ",%.6f,%" PRIu64 ",%" PRIu64 ",%.6f,%" PRIu64 ",%" PRIu64 ",%.6f",
+            study->options->policies[p].name, study->unit, study->capacities[c].whole,
+            study->capacities[c].share, study_mean(study, cell->sum.accesses),
+            study_mean(study, cell->sum.misses), objects.mean, study_mean(study, cell->sum.bytes),
+            study_mean(study, cell->sum.missed_bytes), bytes.mean);
+    if (study->options->rounds > 1) {
+        fprintf(out, ",%.6f,%.6f,%.6f,%.6f", objects.low, objects.high, bytes.low, bytes.high);
+    }
+    fputc('\n', out);
+}
+
+int simulate_csv(const void *context, FILE *out)
+{
+    const struct study *study = context;
+
+    fputs("policy,unit,capacity,share,accesses,misses,miss_ratio,bytes,missed_bytes,"
+          "byte_miss_ratio",
+          out);
+    if (study->options->rounds > 1) {
+        fputs(",miss_ratio_low,miss_ratio_high,byte_miss_ratio_low,byte_miss_ratio_high", out);
+    }
+    fputc('\n', out);
+    for (size_t p = 0; p < study->options->n_policies; p++) {
+        for (size_t c = 0; c < study->n_capacities; c++) {
+            write_row(study, c, p, out);
+        }
+    }
+    return 0;
+}
+
+/* Appends `value`. If that fails, frees the array and returns NULL. `array` may be NULL. */
+static json_t *append(json_t *array, json_t *value)
+{
+    if (json_array_append_new(array, value) != 0) {
+        json_decref(array);
+        return NULL;
+    }
+    return array;
+}
+
+static json_t *json_of_parts(const struct study *study, const struct study_cell *cell)
+{
+    json_t *ratios = json_array();
+
+    for (size_t i = 0; i < simulation_parts(&study->trace); i++) {
+        const struct simulation_part *part = &cell->sum.parts[i];
+        ratios = append(ratios, part->accesses > 0
+                                    ? json_real((double)part->misses / (double)part->accesses)
+                                    : json_null());
+    }
+    return ratios;
+}
+
+static json_t *json_of_cell(const struct study *study, size_t c, size_t p)
+{
+    const struct study_cell *cell = study_cell(study, c, p);
+    size_t rounds = study->options->rounds;
+
+    /* clang-format off */
+    return json_pack("{s:s, s:I, s:f, s:I, s:I, s:f, s:I, s:I, s:f, s:I, s:{s:o, s:o}, s:o}",
+        "policy", study->options->policies[p].name,
+        "capacity", (json_int_t)study->capacities[c].whole,
+        "share", study->capacities[c].share,
+        "accesses", (json_int_t)study_mean(study, cell->sum.accesses),
+        "misses", (json_int_t)study_mean(study, cell->sum.misses),
+        "miss_ratio", study_miss_ratio(study, cell, STUDY_BY_OBJECTS).mean,
+        "bytes", (json_int_t)study_mean(study, cell->sum.bytes),
+        "missed_bytes", (json_int_t)study_mean(study, cell->sum.missed_bytes),
+        "byte_miss_ratio", study_miss_ratio(study, cell, STUDY_BY_BYTES).mean,
+        "expired", (json_int_t)study_mean(study, cell->sum.expired),
+        "intervals",
+            "miss_ratio", results_share_interval(cell->miss_ratios[STUDY_BY_OBJECTS], rounds),
+            "byte_miss_ratio", results_share_interval(cell->miss_ratios[STUDY_BY_BYTES], rounds),
+        "miss_ratio_by_part", json_of_parts(study, cell));
+    /* clang-format on */
+}
+
+static json_t *json_of_cells(const struct study *study)
+{
+    json_t *cells = json_array();
+
+    for (size_t p = 0; p < study->options->n_policies; p++) {
+        for (size_t c = 0; c < study->n_capacities; c++) {
+            cells = append(cells, json_of_cell(study, c, p));
+        }
+    }
+    return cells;
+}
+
+/* Whether the trace's clock is fine enough to give each part an end of its own. */
+static bool parts_are_timed(const struct trace *trace)
+{
+    uint64_t before_us = 0;
+
+    for (size_t i = 0; i < simulation_parts(trace); i++) {
+        uint64_t end_us = trace_time_near_us(trace, simulation_part_end(trace, i) - 1);
+        if (end_us <= before_us) {
+            return false;
+        }
+        before_us = end_us;
+    }
+    return true;
+}
+
+static json_t *json_of_part_ends(const struct trace *trace, bool timed)
+{
+    json_t *ends = json_array();
+
+    for (size_t i = 0; i < simulation_parts(trace); i++) {
+        uint64_t end = simulation_part_end(trace, i);
+        ends = append(ends,
+                      timed ? json_real((double)trace_time_near_us(trace, end - 1) / US_PER_SECOND)
+                            : json_integer((json_int_t)end));
+    }
+    return ends;
+}
+
+json_t *simulate_json(const struct study *study)
+{
+    const struct simulate_options *options = study->options;
+    const struct trace *trace = &study->trace;
+    bool timed = parts_are_timed(trace), seeded = options->trace == NULL || options->rounds > 1;
+    json_t *findings = simulate_findings(study), *warnings = simulate_warnings(study);
+
+    (void)json_array_extend(findings, warnings); /* Without memory, the next call fails too */
+    json_decref(warnings);
+    /* clang-format off */
+    return json_pack("{s:o, s:s, s:I, s:I, s:I, s:o, s:s, s:I, s:I, s:I, s:I, s:o, s:f, s:o, s:s,"
+                     " s:o, s:o, s:o}",
+        "trace", results_text(study->name),
+        "unit", study->unit,
+        "accesses", (json_int_t)trace->n_accesses,
+        "keys", (json_int_t)trace->n_keys,
+        "unique_bytes", (json_int_t)trace->unique_bytes,
+        "results", json_of_cells(study),
+        "trace_format", trace->traits.format,
+        "requests", (json_int_t)trace->n_requests,
+        "reads", (json_int_t)(trace->n_accesses - trace->n_writes),
+        "writes", (json_int_t)trace->n_writes,
+        "deletes", (json_int_t)(trace->n_requests - trace->n_accesses),
+        "seconds", trace->traits.times ? json_real((double)trace->duration_us / US_PER_SECOND)
+                                       : json_null(),
+        "sample_share", trace->traits.sample_share,
+        "parts", json_of_part_ends(trace, timed),
+        "parts_unit", timed ? "seconds" : "requests",
+        "findings", findings,
+        "notes", simulate_notes(study),
+        "about", results_about("simulate", study->seeds, seeded ? options->rounds : 0));
+    /* clang-format on */
+}

@@ -1,0 +1,300 @@
+/* See findings.h. A lead is judged by paired samples. These are the rounds if each has a trace of
+ * its own. Otherwise they are the parts of the one trace: a lead that is small compared with its
+ * change from part to part may not hold for the next hour of the same load. One thread. */
+#include "tierbench/simulate/findings.h"
+
+#include "tierbench/base/results.h"
+#include "tierbench/base/text.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <string.h>
+
+#define NAMES_BYTES    1024
+#define CAPACITY_BYTES 96
+
+/* A list of names for a sentence. */
+struct names {
+    const char *each[SIMULATE_POLICIES_MAX];
+    size_t n;
+    char text[NAMES_BYTES];
+};
+
+/* Returns "a, b and c". */
+static const char *names_text(struct names *names)
+{
+    names->text[0] = '\0';
+    for (size_t i = 0; i < names->n; i++) {
+        size_t used = strlen(names->text);
+        const char *separator = i == 0 ? "" : i + 1 < names->n ? ", " : " and ";
+        text_format(names->text + used, sizeof(names->text) - used, "%s%s", separator,
+                    names->each[i]);
+    }
+    return names->text;
+}
+
+static void capacity_text(const struct study *study, size_t c, char text[CAPACITY_BYTES])
+{
+    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
+    const struct study_capacity *capacity = &study->capacities[c];
+    double amount = (double)capacity->whole, percent = capacity->share * 100;
+    size_t unit = 0;
+    char share[32];
+
+    snprintf(share, sizeof(share), percent < 100 ? "%.3g" : "%.0f", percent);
+    if (!study->options->by_bytes) {
+        snprintf(text, CAPACITY_BYTES, "%" PRIu64 " object%s (%s %% of the keys)", capacity->whole,
+                 capacity->whole == 1 ? "" : "s", share);
+        return;
+    }
+    for (; amount >= 1024 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++) {
+        amount /= 1024;
+    }
+    snprintf(text, CAPACITY_BYTES, "%.4g %s (%s %% of the data)", amount, units[unit], share);
+}
+
+static bool judged_by_rounds(const struct study *study)
+{
+    return study->options->trace == NULL && study->options->rounds > 1;
+}
+
+static size_t ratios_by_part(const struct study_cell *cell, double ratios[SIMULATION_PARTS_MAX])
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < SIMULATION_PARTS_MAX; i++) {
+        const struct simulation_part *part = &cell->sum.parts[i];
+        if (part->accesses > 0) {
+            ratios[n++] = (double)part->misses / (double)part->accesses;
+        }
+    }
+    return n;
+}
+
+/* VERDICT_HIGHER: the lead of `best` holds. */
+static enum verdict judge_lead(const struct study *study, const struct study_cell *best,
+                               const struct study_cell *other)
+{
+    double a[SIMULATION_PARTS_MAX], b[SIMULATION_PARTS_MAX];
+    size_t rounds = study->options->rounds, n = ratios_by_part(best, a);
+    struct interval difference;
+    enum verdict by_rounds =
+        statistics_compare(best->miss_ratios[STUDY_BY_OBJECTS], rounds,
+                           other->miss_ratios[STUDY_BY_OBJECTS], rounds, true, &difference);
+
+    if (judged_by_rounds(study) || by_rounds == VERDICT_NOISE) {
+        return by_rounds;
+    }
+    return statistics_compare(a, n, b, ratios_by_part(other, b), true, &difference);
+}
+
+static size_t best_at(const struct study *study, size_t c)
+{
+    size_t best = 0;
+
+    for (size_t p = 1; p < study->options->n_policies; p++) {
+        if (study_cell(study, c, p)->sum.misses < study_cell(study, c, best)->sum.misses) {
+            best = p;
+        }
+    }
+    return best;
+}
+
+/* The policy that a gain is told against: lru, or else the first one. */
+static size_t baseline_of(const struct study *study)
+{
+    for (size_t p = 0; p < study->options->n_policies; p++) {
+        if (strcmp(study->options->policies[p].name, "lru") == 0) {
+            return p;
+        }
+    }
+    return 0;
+}
+
+static void ratio_text(const struct study *study, const struct study_cell *cell, char *text,
+                       size_t size)
+{
+    struct interval ratio = study_miss_ratio(study, cell, STUDY_BY_OBJECTS);
+
+    if (ratio.high - ratio.low >= 0.00005) {
+        snprintf(text, size, "%.2f %% (%.2f to %.2f)", ratio.mean * 100, ratio.low * 100,
+                 ratio.high * 100);
+    } else {
+        snprintf(text, size, "%.2f %%", ratio.mean * 100);
+    }
+}
+
+static void tell_capacity(const struct study *study, size_t c, json_t *findings)
+{
+    const struct simulate_options *options = study->options;
+    const struct study_cell *best = study_cell(study, c, best_at(study, c));
+    size_t baseline = baseline_of(study);
+    uint64_t baseline_misses = study_cell(study, c, baseline)->sum.misses;
+    struct names winners = {0}, near = {0};
+    bool known = true;
+    char capacity[CAPACITY_BYTES], ratio[64], gain[96] = "", lead[NAMES_BYTES + 64] = "";
+
+    for (size_t p = 0; p < options->n_policies; p++) {
+        const struct study_cell *cell = study_cell(study, c, p);
+        enum verdict verdict = judge_lead(study, best, cell);
+        if (cell->sum.misses == best->sum.misses) {
+            winners.each[winners.n++] = options->policies[p].name;
+        } else if (verdict == VERDICT_UNKNOWN) {
+            known = false;
+        } else if (verdict != VERDICT_HIGHER) {
+            near.each[near.n++] = options->policies[p].name;
+        }
+    }
+    capacity_text(study, c, capacity);
+    ratio_text(study, best, ratio, sizeof(ratio));
+    if (winners.n == options->n_policies) {
+        results_say(findings, "At %s, %s %s of the accesses.", capacity,
+                    winners.n > 1 ? "all policies miss" : "it misses", ratio);
+        return;
+    }
+    if (baseline_misses > best->sum.misses) {
+        snprintf(gain, sizeof(gain), ", or %.1f %% fewer misses than %s",
+                 100 - 100 * (double)best->sum.misses / (double)baseline_misses,
+                 options->policies[baseline].name);
+    }
+    if (near.n > 0) {
+        snprintf(lead, sizeof(lead), " The lead over %s is noise.", names_text(&near));
+    } else if (known) {
+        snprintf(lead, sizeof(lead), " The lead holds.");
+    }
+    results_say(findings, "At %s, %s miss%s least: %s of the accesses%s.%s", capacity,
+                names_text(&winners), winners.n > 1 ? "" : "es", ratio, gain, lead);
+}
+
+/* Names the policy that stays nearest to the best one at all capacities. */
+static void tell_overall(const struct study *study, json_t *findings)
+{
+    double nearest = 2, farthest = 0;
+    size_t chosen = 0;
+
+    for (size_t p = 0; p < study->options->n_policies; p++) {
+        double behind = 0;
+        for (size_t c = 0; c < study->n_capacities; c++) {
+            const struct simulation_result *own = &study_cell(study, c, p)->sum;
+            uint64_t more = own->misses - study_cell(study, c, best_at(study, c))->sum.misses;
+            double gap = (double)more / (double)own->accesses;
+            behind = gap > behind ? gap : behind;
+        }
+        if (behind < nearest) {
+            nearest = behind;
+            chosen = p;
+        }
+        farthest = behind > farthest ? behind : farthest;
+    }
+    const char *name = study->options->policies[chosen].name;
+    if (farthest == 0) {
+        results_say(findings, "The policies do not differ at these capacities.");
+    } else if (nearest == 0) {
+        results_say(findings, "No policy misses less than %s at any of these capacities.", name);
+    } else {
+        results_say(findings,
+                    "No policy is best at all capacities. %s stays nearest: its miss ratio is at "
+                    "most %.2f percentage points above the best.",
+                    name, ceil(nearest * 10000) / 100);
+    }
+}
+
+json_t *simulate_findings(const struct study *study)
+{
+    json_t *findings = json_array();
+
+    if (study->options->n_policies > 1 && study->n_capacities > 1) {
+        tell_overall(study, findings);
+    }
+    for (size_t c = 0; c < study->n_capacities; c++) {
+        tell_capacity(study, c, findings);
+    }
+    return findings;
+}
+
+static void tell_method(const struct study *study, json_t *notes)
+{
+    const struct simulate_options *options = study->options;
+    size_t parts = simulation_parts(&study->trace);
+
+    if (judged_by_rounds(study)) {
+        results_say(notes,
+                    "Each of the %zu rounds has a trace with another seed. Intervals are 95 %%. A "
+                    "lead is noise if the interval of its difference contains zero.",
+                    options->rounds);
+        return;
+    }
+    if (options->trace == NULL) {
+        results_say(notes, "The figures are exact for one seed. --rounds 5 gives intervals.");
+    } else if (options->rounds > 1) {
+        results_say(notes,
+                    "The %zu rounds replay the same requests with other hashes of the keys. Only "
+                    "policies that count by hash vary. Intervals are 95 %%.",
+                    options->rounds);
+    } else {
+        results_say(notes, "The figures are exact for this trace.");
+    }
+    if (options->n_policies > 1 && parts > 1) {
+        results_say(notes,
+                    "A lead is noise if it varies too much between %zu equal parts of the trace: "
+                    "the 95 %% interval of the difference contains zero.",
+                    parts);
+    } else if (options->n_policies > 1) {
+        results_say(notes, "The trace is too short to tell a lead from noise.");
+    }
+}
+
+static void tell_trace(const struct study *study, json_t *notes)
+{
+    const struct trace *trace = &study->trace;
+    uint64_t deletes = trace->n_requests - trace->n_accesses;
+
+    if (!trace->traits.sizes) {
+        results_say(notes, "The trace has no sizes: each object counts as one byte.");
+    } else if ((study->ignores & SIMULATE_RESIZES) != 0) {
+        results_say(notes, "Each key keeps the size of its first request.");
+    }
+    if (deletes > 0) {
+        results_say(notes, "Deletes (%" PRIu64 ") %s.", deletes,
+                    (study->ignores & SIMULATE_DELETES) != 0
+                        ? "were skipped; --ignore none applies them"
+                        : "remove their key, and are no accesses");
+    }
+    if (trace->traits.ttls && (study->ignores & SIMULATE_TTL) != 0) {
+        results_say(notes, "TTLs were ignored.");
+    } else if (trace->traits.ttls) {
+        results_say(notes, trace->traits.times
+                               ? "Entries expire by their TTL, on the clock of the trace."
+                               : "No entry expires: the trace has TTLs, but no time passes in it.");
+    }
+    if (trace->traits.sample_share < 1) {
+        results_say(notes,
+                    "The trace follows %g %% of the keys. Capacities are those for all keys; the "
+                    "simulated caches are smaller by this share.",
+                    trace->traits.sample_share * 100);
+    }
+}
+
+json_t *simulate_notes(const struct study *study)
+{
+    json_t *notes = json_array();
+
+    tell_method(study, notes);
+    tell_trace(study, notes);
+    return notes;
+}
+
+json_t *simulate_warnings(const struct study *study)
+{
+    json_t *warnings = json_array();
+
+    for (size_t c = 0; c < study->n_capacities; c++) {
+        char capacity[CAPACITY_BYTES];
+        if (study->capacities[c].share > 1) {
+            capacity_text(study, c, capacity);
+            results_say(warnings, "The capacity of %s is larger than the trace: all keys fit.",
+                        capacity);
+        }
+    }
+    return warnings;
+}

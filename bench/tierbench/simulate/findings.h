@@ -1,0 +1,20 @@
+/* Says in plain sentences what a study found, and how it was made. */
+#ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_FINDINGS_H
+#define TIERKV_BENCH_TIERBENCH_SIMULATE_FINDINGS_H
+
+#include "tierbench/simulate/study.h"
+
+#include <jansson.h>
+
+/* Each returns an array of strings, or NULL if out of memory. */
+
+/* Which policy misses least at each capacity, and whether its lead is noise. */
+json_t *simulate_findings(const struct study *study);
+
+/* What the trace has, what was left out, and what the intervals mean. */
+json_t *simulate_notes(const struct study *study);
+
+/* Names each capacity that holds the whole trace, where a comparison says little. */
+json_t *simulate_warnings(const struct study *study);
+
+#endif

@@ -1,0 +1,195 @@
+/* See study.h. The first round fixes the capacities. A later round generates its own trace, or
+ * replays the file with other hashes. The caller's thread starts the others. */
+#include "tierbench/simulate/study.h"
+
+#include "tierbench/simulate/jobs.h"
+#include "tierbench/trace/builder.h"
+#include "tierbench/trace/generate.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define ERROR_BYTES 1024
+
+static int open_trace(const struct simulate_options *options, size_t round, struct trace *ret_trace)
+{
+    char error_text[ERROR_BYTES];
+    struct trace_options wanted = {.reader = options->reader};
+
+    if (options->ignores_given) {
+        wanted.sizing = (options->ignores & SIMULATE_RESIZES) != 0 ? TRACE_SIZING_BY_KEY
+                                                                   : TRACE_SIZING_BY_REQUEST;
+    }
+    int error = options->trace != NULL
+                    ? trace_load(options->trace, &wanted, ret_trace, error_text, sizeof(error_text))
+                    : trace_generate(options->generate, round, &wanted, ret_trace, error_text,
+                                     sizeof(error_text));
+    if (error != 0) {
+        fprintf(stderr, "tierbench: %s\n", error_text);
+        return -1;
+    }
+    if (ret_trace->n_accesses == 0) {
+        fprintf(stderr, "tierbench: %s: the trace has no reads or writes\n", options->trace);
+        return -1;
+    }
+    return 0;
+}
+
+static void add_capacity(struct study *study, const struct simulate_capacity *asked)
+{
+    const struct trace *trace = &study->trace;
+    uint64_t all = study->options->by_bytes ? trace->unique_bytes : trace->n_keys;
+    double sample = trace->traits.sample_share;
+    struct study_capacity capacity = {.whole = asked->absolute, .simulated = asked->absolute};
+
+    if (asked->share > 0) {
+        capacity.simulated = (uint64_t)llround(asked->share * (double)all);
+        capacity.whole = (uint64_t)llround((double)capacity.simulated / sample);
+    } else if (sample < 1) {
+        capacity.simulated = (uint64_t)llround((double)asked->absolute * sample);
+    }
+    if (capacity.simulated == 0 && asked->share > 0) {
+        fprintf(stderr, "tierbench: skipped capacity %g%%: it is less than one of %" PRIu64 "\n",
+                asked->share * 100, all);
+        return;
+    }
+    if (capacity.simulated == 0) {
+        fprintf(stderr,
+                "tierbench: skipped capacity %" PRIu64
+                ": too small for a sample of %g%% of the keys\n",
+                asked->absolute, sample * 100);
+        return;
+    }
+    capacity.share = all > 0 ? (double)capacity.simulated / (double)all : 0;
+    study->capacities[study->n_capacities++] = capacity;
+}
+
+static double ratio_of(uint64_t part, uint64_t all)
+{
+    return all > 0 ? (double)part / (double)all : 0;
+}
+
+static void add_result(struct study_cell *cell, size_t round,
+                       const struct simulation_result *result)
+{
+    cell->miss_ratios[STUDY_BY_OBJECTS][round] = ratio_of(result->misses, result->accesses);
+    cell->miss_ratios[STUDY_BY_BYTES][round] = ratio_of(result->missed_bytes, result->bytes);
+    cell->sum.accesses += result->accesses;
+    cell->sum.misses += result->misses;
+    cell->sum.bytes += result->bytes;
+    cell->sum.missed_bytes += result->missed_bytes;
+    cell->sum.expired += result->expired;
+    for (size_t i = 0; i < SIMULATION_PARTS_MAX; i++) {
+        cell->sum.parts[i].accesses += result->parts[i].accesses;
+        cell->sum.parts[i].misses += result->parts[i].misses;
+    }
+}
+
+static int tell_error(const struct study *study, int error)
+{
+    char text[ERROR_BYTES];
+
+    trace_explain(error, study->name, text, sizeof(text));
+    fprintf(stderr, "tierbench: %s%s\n", text,
+            error == -ENOMEM ? "; use fewer --threads or smaller --capacities" : "");
+    return -1;
+}
+
+static int simulate_round(struct study *study, size_t round, const struct trace *trace)
+{
+    const struct simulate_options *options = study->options;
+    size_t n = study->n_capacities * options->n_policies;
+    struct simulate_job *jobs = calloc(n, sizeof(*jobs));
+
+    if (jobs == NULL) {
+        return tell_error(study, -ENOMEM);
+    }
+    study->seeds[round] = options->trace != NULL ? round : trace->seed;
+    for (size_t i = 0; i < n; i++) {
+        jobs[i].simulation = (struct simulation){
+            .trace = trace,
+            .policy = options->policies[i % options->n_policies].type,
+            .capacity = study->capacities[i / options->n_policies].simulated,
+            .by_bytes = options->by_bytes,
+            .ignores_deletes = (study->ignores & SIMULATE_DELETES) != 0,
+            .ignores_ttls = (study->ignores & SIMULATE_TTL) != 0,
+            .hash_seed = options->trace != NULL ? round : 0,
+        };
+    }
+    int error = simulate_jobs_run(jobs, n, options->threads);
+    for (size_t i = 0; i < n && error == 0; i++) {
+        add_result(&study->cells[i], round, &jobs[i].result);
+    }
+    free(jobs);
+    return error == 0 ? 0 : tell_error(study, error);
+}
+
+static int run_round(struct study *study, size_t round)
+{
+    if (round == 0 || study->options->trace != NULL) {
+        return simulate_round(study, round, &study->trace);
+    }
+    struct trace trace = {0};
+    int error = open_trace(study->options, round, &trace);
+
+    if (error == 0) {
+        error = simulate_round(study, round, &trace);
+    }
+    trace_close(&trace);
+    return error;
+}
+
+int study_run(struct study *study, const struct simulate_options *options)
+{
+    *study = (struct study){.options = options,
+                            .name = options->trace != NULL ? options->trace : options->generate,
+                            .unit = options->by_bytes ? "bytes" : "objects",
+                            .ignores = options->ignores};
+    if (open_trace(options, 0, &study->trace) != 0) {
+        return -1;
+    }
+    if (!options->ignores_given && study->trace.traits.plain) {
+        study->ignores = SIMULATE_DELETES | SIMULATE_RESIZES;
+    }
+    for (size_t i = 0; i < options->n_capacities; i++) {
+        add_capacity(study, &options->capacities[i]);
+    }
+    if (study->n_capacities == 0) {
+        fprintf(stderr, "tierbench: no capacity is left to simulate\n");
+        return -1;
+    }
+    study->cells = calloc(study->n_capacities * options->n_policies, sizeof(*study->cells));
+    int error = study->cells != NULL ? 0 : tell_error(study, -ENOMEM);
+    for (size_t round = 0; round < options->rounds && error == 0; round++) {
+        error = run_round(study, round);
+    }
+    return error;
+}
+
+void study_close(struct study *study)
+{
+    trace_close(&study->trace);
+    free(study->cells);
+}
+
+const struct study_cell *study_cell(const struct study *study, size_t capacity, size_t policy)
+{
+    return &study->cells[capacity * study->options->n_policies + policy];
+}
+
+struct interval study_miss_ratio(const struct study *study, const struct study_cell *cell,
+                                 enum study_ratio ratio)
+{
+    struct interval interval =
+        statistics_interval(cell->miss_ratios[ratio], study->options->rounds);
+
+    return (struct interval){interval.mean, fmax(interval.low, 0), fmin(interval.high, 1)};
+}
+
+uint64_t study_mean(const struct study *study, uint64_t sum)
+{
+    return (sum + study->options->rounds / 2) / study->options->rounds;
+}

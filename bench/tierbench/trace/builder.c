@@ -1,0 +1,272 @@
+/* See builder.h. Requests gather in a block, which goes to the columns and to the census. A second
+ * pass over the columns follows only if requests need the number or the size of their key. After a
+ * failure the builder can only be freed. */
+#include "tierbench/trace/builder.h"
+
+#include "tierbench/trace/census.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#define READ_RECORDS      512 /* They stay in the processor's first cache */
+#define PROGRESS_REQUESTS ((uint64_t)1 << 22)
+
+struct trace_builder {
+    struct trace trace; /* Has the requests before the block */
+    struct trace_options options;
+    struct census *census;
+    uint64_t first_us; /* On the trace's own clock */
+    bool has_ttl;
+    size_t n;
+    struct trace_block block;
+};
+
+void trace_builder_free(struct trace_builder *builder)
+{
+    if (builder == NULL) {
+        return;
+    }
+    trace_close(&builder->trace);
+    census_free(builder->census);
+    free(builder);
+}
+
+static struct trace_builder *builder_new(const struct trace_options *options,
+                                         const struct trace_traits *traits)
+{
+    struct trace_builder *builder = calloc(1, sizeof(*builder));
+    bool expires = traits->times && traits->ttls;
+    const bool kept[TRACE_COLUMNS] = {
+        [TRACE_HASHES] = true,
+        [TRACE_SIZES] = true,
+        [TRACE_OPS] = true,
+        [TRACE_NUMBERS] = options->numbered,
+        [TRACE_TIMES] = expires || (traits->times && options->timed),
+        [TRACE_TTLS] = expires,
+    };
+    size_t requests = options->memory_requests;
+
+    if (builder == NULL) {
+        return NULL;
+    }
+    builder->options = *options;
+    builder->trace.traits = *traits;
+    builder->trace.mark_stride = 1;
+    builder->census =
+        census_new(options->memory_keys > 0 ? options->memory_keys : TRACE_MEMORY_KEYS);
+    int error = builder->census != NULL ? 0 : -ENOMEM;
+    for (enum trace_column column = 0; column < TRACE_COLUMNS && error == 0; column++) {
+        if (kept[column]) {
+            error = trace_keep(&builder->trace, column,
+                               requests > 0 ? requests : TRACE_MEMORY_REQUESTS);
+        }
+    }
+    if (error != 0) {
+        trace_builder_free(builder);
+        return NULL;
+    }
+    return builder;
+}
+
+struct trace_builder *trace_builder_new(const struct trace_options *options)
+{
+    static const struct trace_traits traits = {
+        .format = "generated", .sizes = true, .ops = true, .sample_share = 1};
+
+    return builder_new(options, &traits);
+}
+
+/* Notes the times of the block's requests that are marks. If there are too many marks, every second
+ * one goes. */
+static void mark_times(struct trace_builder *builder)
+{
+    struct trace *trace = &builder->trace;
+    uint64_t from = trace->n_requests, to = from + builder->n;
+
+    while (to > trace->mark_stride * TRACE_MARKS) {
+        for (size_t i = 0; i < TRACE_MARKS / 2; i++) {
+            trace->marks_us[i] = trace->marks_us[2 * i];
+        }
+        trace->mark_stride *= 2;
+    }
+    uint64_t stride = trace->mark_stride;
+    for (uint64_t i = (from + stride - 1) / stride; i * stride < to; i++) {
+        trace->marks_us[i] = builder->block.times_us[i * stride - from];
+    }
+}
+
+static int store_block(struct trace_builder *builder)
+{
+    struct trace *trace = &builder->trace;
+    const struct trace_block *block = &builder->block;
+    const void *const values[TRACE_COLUMNS] = {
+        [TRACE_HASHES] = block->hashes,  [TRACE_SIZES] = block->sizes, [TRACE_OPS] = block->ops,
+        [TRACE_TIMES] = block->times_us, [TRACE_TTLS] = block->ttls_s,
+    };
+    int error = census_count(builder->census, block->hashes, block->sizes, block->ops, builder->n);
+
+    for (enum trace_column column = 0; column < TRACE_COLUMNS && error == 0; column++) {
+        if (values[column] != NULL && trace->columns[column] != NULL) {
+            error = trace_set(trace, column, trace->n_requests, builder->n, values[column]);
+        }
+    }
+    uint32_t accesses = 0, writes = 0, ttls = 0;
+    for (size_t i = 0; i < builder->n; i++) {
+        accesses += block->ops[i] != 'd';
+        writes += block->ops[i] == 'w';
+        ttls |= block->ttls_s[i];
+    }
+    mark_times(builder);
+    builder->has_ttl |= ttls != 0;
+    trace->n_accesses += accesses;
+    trace->n_writes += writes;
+    trace->n_requests += builder->n;
+    builder->n = 0;
+    return error;
+}
+
+/* The block must have room for the records. */
+static int add_records(struct trace_builder *builder, const struct trace_record *records, size_t n)
+{
+    struct trace_block *block = &builder->block;
+    size_t at = builder->n;
+
+    if (builder->trace.n_requests + at == 0) {
+        builder->first_us = records[0].time_us;
+    }
+    uint64_t first_us = builder->first_us, now_us = first_us + builder->trace.duration_us;
+    for (size_t i = 0; i < n; i++, at++) {
+        const struct trace_record *record = &records[i];
+        uint32_t size = record->size < CENSUS_NO_SIZE ? record->size : CENSUS_NO_SIZE - 1;
+        now_us = record->time_us > now_us ? record->time_us : now_us;
+        block->hashes[at] = record->key_hash;
+        block->times_us[at] = now_us - first_us;
+        block->sizes[at] = record->sized ? size : CENSUS_NO_SIZE;
+        block->ttls_s[at] = record->ttl_s;
+        block->ops[at] = record->op;
+    }
+    builder->trace.duration_us = now_us - first_us;
+    builder->n = at;
+    return at == TRACE_BLOCK_REQUESTS ? store_block(builder) : 0;
+}
+
+int trace_builder_add(struct trace_builder *builder, uint64_t key, uint32_t size, char op)
+{
+    struct trace_record record = {
+        .key_hash = XXH3_64bits(&key, sizeof(key)), .size = size, .sized = true, .op = op};
+
+    return add_records(builder, &record, 1);
+}
+
+/* Gives the requests from `from` on, a block of them, what the census knows about their keys. */
+static int complete_block(struct trace_builder *builder, uint64_t from, bool sizes_by_key)
+{
+    struct trace *trace = &builder->trace;
+    struct trace_block *block = &builder->block;
+    uint32_t *key_sizes = block->ttls_s; /* Free in this pass */
+    struct trace_view view = {0};
+    int error = trace_view(trace, from, trace->n_requests, 1u << TRACE_HASHES | 1u << TRACE_SIZES,
+                           block, &view);
+
+    if (error == 0) {
+        error = census_look_up(builder->census, view.hashes, view.n, block->numbers, key_sizes);
+    }
+    for (size_t i = 0; i < view.n && error == 0 && !sizes_by_key; i++) {
+        key_sizes[i] = view.sizes[i] != CENSUS_NO_SIZE ? view.sizes[i] : key_sizes[i];
+    }
+    if (error == 0) {
+        error = trace_set(trace, TRACE_SIZES, from, view.n, key_sizes);
+    }
+    if (error == 0 && builder->options.numbered) {
+        error = trace_set(trace, TRACE_NUMBERS, from, view.n, block->numbers);
+    }
+    return error;
+}
+
+int trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace)
+{
+    struct trace *trace = &builder->trace;
+    const struct trace_options *options = &builder->options;
+    bool by_key = options->sizing == TRACE_SIZING_BY_KEY ||
+                  (options->sizing == TRACE_SIZING_BY_FORMAT && trace->traits.plain);
+    struct census_totals totals = {0};
+    int error = store_block(builder);
+
+    if (error == 0) {
+        error = census_close(builder->census, options->numbered, &totals);
+    }
+    if (options->numbered || totals.unsized || (by_key && totals.resized)) {
+        for (uint64_t i = 0; i < trace->n_requests && error == 0; i += TRACE_BLOCK_REQUESTS) {
+            error = complete_block(builder, i, by_key);
+        }
+    }
+    if (error == 0) {
+        trace->n_keys_all = totals.keys_all;
+        trace->n_keys = totals.keys;
+        trace->unique_bytes = totals.bytes;
+        trace->traits.sizes = totals.sized;
+        trace->traits.ttls = builder->has_ttl;
+        trace->traits.times = trace->duration_us > 0;
+        if (!trace->traits.times || !trace->traits.ttls) {
+            trace_drop(trace, TRACE_TTLS);
+        }
+        *ret_trace = *trace;
+        *trace = (struct trace){0};
+    }
+    trace_builder_free(builder);
+    return error;
+}
+
+/* Returns 0, a negative errno, or 1 if the reader has written a sentence. */
+static int read_all(struct trace_reader *reader, struct trace_builder *builder)
+{
+    struct trace_record records[READ_RECORDS];
+    uint64_t shown = 0;
+    bool shows = isatty(STDERR_FILENO) != 0;
+    int error = 0;
+
+    while (error == 0) {
+        size_t room = TRACE_BLOCK_REQUESTS - builder->n;
+        long n = trace_reader_next(reader, records, room < READ_RECORDS ? room : READ_RECORDS);
+        if (n <= 0) {
+            error = n < 0;
+            break;
+        }
+        error = add_records(builder, records, (size_t)n);
+        if (shows && builder->trace.n_requests >= shown + PROGRESS_REQUESTS) {
+            shown = builder->trace.n_requests;
+            fprintf(stderr, "\rreading: %" PRIu64 " million requests", shown / 1000000);
+        }
+    }
+    if (shown > 0) {
+        fputs("\r\033[K", stderr);
+    }
+    return error;
+}
+
+int trace_load(const char *path, const struct trace_options *options, struct trace *ret_trace,
+               char *error_text, size_t error_text_size)
+{
+    struct trace_reader *reader =
+        trace_reader_open(path, &options->reader, error_text, error_text_size);
+
+    if (reader == NULL) {
+        return -1;
+    }
+    struct trace_builder *builder = builder_new(options, trace_reader_traits(reader));
+    int error = builder != NULL ? read_all(reader, builder) : -ENOMEM;
+    trace_reader_close(reader);
+    if (error == 0) {
+        error = trace_builder_finish(builder, ret_trace);
+    } else {
+        trace_builder_free(builder);
+    }
+    if (error < 0) {
+        trace_explain(error, path, error_text, error_text_size);
+    }
+    return error == 0 ? 0 : -1;
+}

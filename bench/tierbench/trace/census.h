@@ -1,0 +1,46 @@
+/* Counts the distinct keys of a trace, numbers them, and finds the size of each. The results are
+ * exact, and the memory is bounded, however many keys there are. One thread.
+ *
+ * A key gets the size in the first read or write that names one. A size in a delete counts only if
+ * no read or write names one. Else the size is 1.
+ *
+ * First give all requests to census_count(), then call census_close(). After that you may give the
+ * same requests in the same order to census_look_up(). Functions return 0 or a negative errno.
+ */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_CENSUS_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_CENSUS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define CENSUS_NO_SIZE UINT32_MAX /* The request names no size */
+
+struct census_totals {
+    uint64_t keys_all;
+    uint64_t keys;  /* Without those that are only deleted */
+    uint64_t bytes; /* Of these */
+    bool sized;     /* Some request names a size */
+    bool unsized;   /* Some request names none */
+    bool resized;   /* Some request names another size than its key has */
+};
+
+struct census;
+
+/* Keeps `memory_keys` in memory, and the requests for the others in a temporary file. Returns NULL
+ * if out of memory. */
+struct census *census_new(size_t memory_keys);
+/* `census` may be NULL. */
+void census_free(struct census *census);
+
+int census_count(struct census *census, const uint64_t *hashes, const uint32_t *sizes,
+                 const char *ops, size_t n);
+
+/* `numbered`: census_look_up() will be asked for numbers. -EOVERFLOW: they need over 32 bits. */
+int census_close(struct census *census, bool numbered, struct census_totals *ret_totals);
+
+/* Gives the number of each request's key, below keys_all, and the size of that key. */
+int census_look_up(struct census *census, const uint64_t *hashes, size_t n, uint32_t *ret_numbers,
+                   uint32_t *ret_sizes);
+
+#endif

@@ -1,0 +1,200 @@
+/* What `tierbench simulate` makes of a trace: its rules, rounds, findings and memory. */
+#include "lib/test.h"
+
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+#include "lib/whole_file.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#define TIMEOUT_MS 600000
+#define ZIPF       "--generate=zipf:requests=20000,keys=2000"
+
+static char path[TEMP_FOLDER_PATH_BYTES + 16], told[512];
+static json_t *results; /* Of the last run */
+
+static int set_up(void **state)
+{
+    int error = temp_folder_set_up(state);
+
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    return error;
+}
+
+static int tear_down(void **state)
+{
+    json_decref(results);
+    return temp_folder_tear_down(state);
+}
+
+static void keep_results(struct process_result run)
+{
+    if (run.status != 0) {
+        fail_msg("exit status %d: %s", run.status, run.errors);
+    }
+    json_decref(results);
+    results = json_loads(run.output, 0, NULL);
+    assert_non_null(results);
+    snprintf(told, sizeof(told), "%s", run.errors);
+    process_result_free(&run);
+}
+
+#define simulate(...)                                                                              \
+    keep_results(process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "simulate", "--format=json",         \
+                                  __VA_ARGS__, NULL))
+
+static json_t *member_of(size_t row, const char *name)
+{
+    json_t *member =
+        json_object_get(json_array_get(json_object_get(results, "results"), row), name);
+
+    assert_non_null(member);
+    return member;
+}
+
+static json_int_t count_of(const char *name)
+{
+    return json_integer_value(member_of(0, name));
+}
+
+static void assert_says(const char *list, const char *words)
+{
+    char *text = json_dumps(json_object_get(results, list), 0);
+
+    assert_non_null(text);
+    if (strstr(text, words) == NULL) {
+        fail_msg("\"%s\" is not in %s", words, text);
+    }
+    free(text);
+}
+
+static void a_plain_trace_skips_deletes_unless_asked(void **state)
+{
+    whole_file_write_text(path, "1 10 r\n2 20 w\n1 10 d\n1 10 r\n3 31 r\n3 31 r\n");
+    simulate(path, "--policies=lru", "--capacities=30", "--by=bytes");
+    assert_int_equal(count_of("accesses"), 5);
+    assert_int_equal(count_of("misses"), 4);
+    assert_int_equal(count_of("bytes"), 10 + 20 + 10 + 31 + 31);
+    assert_int_equal(count_of("missed_bytes"), 10 + 20 + 31 + 31);
+    assert_says("notes", "Deletes (1) were skipped");
+    simulate(path, "--policies=lru", "--capacities=30", "--by=bytes", "--ignore=none");
+    assert_int_equal(count_of("misses"), 5);
+}
+
+/* In Twitter's format: time, key, its size, size of the value, client, operation, TTL. */
+static void entries_expire_and_a_write_renews_them(void **state)
+{
+    whole_file_write_text(path, "0,a,1,9,7,set,5\n"
+                                "4,a,1,9,7,get,0\n"
+                                "4,a,1,9,7,set,5\n"
+                                "8,a,1,9,7,get,0\n"
+                                "9,a,1,9,7,get,0\n" /* Expired */
+                                "9,b,1,9,7,set,1\n"
+                                "9,b,1,9,7,set,0\n"
+                                "99,b,1,9,7,get,0\n");
+    simulate(path, "--policies=lru", "--capacities=2");
+    assert_int_equal(count_of("misses"), 3);
+    assert_int_equal(count_of("expired"), 1);
+    simulate(path, "--policies=lru", "--capacities=2", "--ignore=ttl");
+    assert_int_equal(count_of("misses"), 2);
+}
+
+static void a_write_that_grows_evicts_and_a_delete_removes(void **state)
+{
+    whole_file_write_text(path, "0,a,1,9,7,set,0\n0,b,1,9,7,set,0\n0,b,1,19,7,set,0\n"
+                                "0,a,1,9,7,get,0\n0,a,1,0,7,delete,0\n0,a,1,9,7,get,0\n");
+    simulate(path, "--policies=lru", "--capacities=20", "--by=bytes");
+    assert_int_equal(count_of("misses"), 4);
+    simulate(path, "--policies=lru", "--capacities=20", "--by=bytes", "--ignore=resizes");
+    assert_int_equal(count_of("misses"), 3);
+    simulate(path, "--policies=lru", "--capacities=20", "--by=bytes", "--ignore=resizes,deletes");
+    assert_int_equal(count_of("misses"), 2);
+}
+
+static void capacities_are_scaled_to_a_sample_of_the_keys(void **state)
+{
+    whole_file_write_text(path, "# tierkv access trace 1 sample=0.01\ntime_us,key,size,op,ttl\n"
+                                "1,00000000000000aa,5,r,0\n2,00000000000000bb,5,r,0\n"
+                                "3,00000000000000aa,5,r,0\n");
+    simulate(path, "--policies=lru", "--capacities=100,100%");
+    assert_int_equal(count_of("misses"), 3);
+    assert_int_equal(json_integer_value(member_of(1, "capacity")), 200);
+    assert_int_equal(json_integer_value(member_of(1, "misses")), 2);
+}
+
+static void a_capacity_beyond_the_trace_is_named(void **state)
+{
+    simulate(ZIPF, "--capacities=4000000TiB");
+    assert_string_equal(json_string_value(json_object_get(results, "unit")), "bytes");
+    assert_int_equal(count_of("misses"), json_integer_value(json_object_get(results, "keys")));
+    assert_non_null(strstr(told, "is larger than the trace"));
+    assert_says("findings", "all policies miss");
+}
+
+static void each_round_is_the_run_with_its_seed(void **state)
+{
+    simulate(ZIPF ",seed=9", "--policies=lru", "--capacities=100");
+    double alone = json_real_value(member_of(0, "miss_ratio")), low, mean, high, third;
+
+    simulate(ZIPF ",seed=7", "--policies=lru", "--capacities=100", "--rounds=3");
+    assert_int_equal(json_unpack(member_of(0, "intervals"), "{s:{s:f, s:f, s:f, s:[*]}}",
+                                 "miss_ratio", "low", &low, "mean", &mean, "high", &high, "values"),
+                     0);
+    json_t *interval = json_object_get(member_of(0, "intervals"), "miss_ratio");
+    third = json_real_value(json_array_get(json_object_get(interval, "values"), 2));
+    assert_true(third == alone);
+    assert_true(low < mean && mean < high);
+    assert_says("about", "[7, 8, 9]");
+}
+
+static void a_lead_is_told_from_noise(void **state)
+{
+    simulate(ZIPF, "--policies=lru,s3fifo", "--capacities=100", "--rounds=5");
+    assert_says("findings", "s3fifo misses least");
+    assert_says("findings", "The lead holds.");
+    simulate(ZIPF, "--policies=lru,s3fifo", "--capacities=100");
+    assert_says("findings", "The lead holds.");
+    /* If all keys are equally popular, no policy is better than another. */
+    simulate(ZIPF ",theta=0", "--policies=lru,sieve", "--capacities=100", "--rounds=5");
+    assert_says("findings", "is noise.");
+    simulate(ZIPF ",theta=0", "--policies=lru,sieve", "--capacities=100");
+    assert_says("findings", "is noise.");
+}
+
+/* The keys alone would take 128 MB in a table, and the requests 100 MB. */
+static void a_long_pipe_of_distinct_keys_takes_bounded_memory(void **state)
+{
+    struct rusage usage;
+
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+    skip(); /* The memory would be that of the sanitizer */
+#endif
+    keep_results(process_run_list(TIMEOUT_MS, "/bin/sh", "-c",
+                                  "{ seq 8000000; seq 7999001 8000000; } | \"$0\" simulate - "
+                                  "--policies=lru --capacities=1000 --format=json",
+                                  TIERBENCH_PATH, NULL));
+    assert_int_equal(json_integer_value(json_object_get(results, "keys")), 8000000);
+    assert_int_equal(count_of("accesses"), 8001000);
+    assert_int_equal(count_of("misses"), 8000000);
+    assert_int_equal(getrusage(RUSAGE_CHILDREN, &usage), 0);
+    assert_in_range(usage.ru_maxrss, 1, 120 * 1024);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_plain_trace_skips_deletes_unless_asked),
+        cmocka_unit_test(entries_expire_and_a_write_renews_them),
+        cmocka_unit_test(a_write_that_grows_evicts_and_a_delete_removes),
+        cmocka_unit_test(capacities_are_scaled_to_a_sample_of_the_keys),
+        cmocka_unit_test(a_capacity_beyond_the_trace_is_named),
+        cmocka_unit_test(each_round_is_the_run_with_its_seed),
+        cmocka_unit_test(a_lead_is_told_from_noise),
+        cmocka_unit_test(a_long_pipe_of_distinct_keys_takes_bounded_memory),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
