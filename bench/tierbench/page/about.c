@@ -62,11 +62,11 @@ void about_facts(struct page *page, const json_t *about)
     fputs("</dd></div>\n", page->out);
     html_fact(page, "Version", member_text(about, "version"));
     html_fact(page, "Started", member_text(about, "started"));
-    html_fact(page, "Rounds", number_text(member_number(about, "rounds"), UNIT_COUNT).text);
+    member_fact(page, "Rounds", about, "rounds", NUMBER_COUNT);
     write_seeds(page, json_object_get(about, "seeds"));
     html_fact(page, "Processor", member_text(machine, "processor"));
-    html_fact(page, "Cores", number_text(member_number(machine, "cores"), UNIT_COUNT).text);
-    html_fact(page, "Memory", number_text(member_number(machine, "memory_bytes"), UNIT_BYTES).text);
+    member_fact(page, "Cores", machine, "cores", NUMBER_COUNT);
+    member_fact(page, "Memory", machine, "memory_bytes", NUMBER_BYTES);
     html_fact(page, "System", member_text(machine, "system"));
 }
 

@@ -48,6 +48,16 @@ void html_element(struct page *page, const char *tag, const char *text)
     fprintf(page->out, "</%.*s>", (int)strcspn(tag, " "), tag);
 }
 
+void html_facts_begin(struct page *page)
+{
+    fputs("<dl class=\"facts\">", page->out);
+}
+
+void html_facts_end(struct page *page)
+{
+    fputs("</dl>\n", page->out);
+}
+
 void html_fact(struct page *page, const char *term, const char *text)
 {
     if (text[0] != '\0') {
@@ -64,7 +74,7 @@ void html_figure_begin(struct page *page, const char *title, const char *explana
     fprintf(page->out, "<figure id=\"figure-%u\"><figcaption><b>Figure %u. ", page->n_figures,
             page->n_figures);
     html_text(page, title);
-    fputs(".</b> ", page->out);
+    fputs("</b> ", page->out);
     html_text(page, explanation);
     fputs("</figcaption>\n", page->out);
 }
@@ -72,4 +82,30 @@ void html_figure_begin(struct page *page, const char *title, const char *explana
 void html_figure_end(struct page *page)
 {
     fputs("</figure>\n", page->out);
+}
+
+void html_remark(struct page *page, const char *text)
+{
+    html_element(page, "p class=\"remark\"", text);
+}
+
+void html_panels_begin(struct page *page)
+{
+    fputs("<div class=\"panels\">\n", page->out);
+}
+
+void html_panel_begin(struct page *page, const char *title)
+{
+    fputs("<div class=\"panel\">", page->out);
+    html_element(page, "h3", title);
+}
+
+void html_panel_end(struct page *page)
+{
+    fputs("</div>\n", page->out);
+}
+
+void html_panels_end(struct page *page)
+{
+    fputs("</div>\n", page->out);
 }

@@ -23,6 +23,11 @@ void html_text(struct page *page, const char *text);
 /* Writes <tag>text</tag>. `tag` may go on with attributes. */
 void html_element(struct page *page, const char *tag, const char *text);
 
+/* The row of facts about the load, below the findings. */
+void html_facts_begin(struct page *page);
+
+void html_facts_end(struct page *page);
+
 /* Writes a term and its description into an open <dl>. Does nothing if `text` is empty. */
 void html_fact(struct page *page, const char *term, const char *text);
 
@@ -30,5 +35,17 @@ void html_fact(struct page *page, const char *term, const char *text);
 void html_figure_begin(struct page *page, const char *title, const char *explanation);
 
 void html_figure_end(struct page *page);
+
+/* Writes a paragraph that says why something is missing. */
+void html_remark(struct page *page, const char *text);
+
+/* Panels are small charts of one figure. They stand side by side where the window has room. */
+void html_panels_begin(struct page *page);
+
+void html_panel_begin(struct page *page, const char *title);
+
+void html_panel_end(struct page *page);
+
+void html_panels_end(struct page *page);
 
 #endif

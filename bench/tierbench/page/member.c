@@ -45,3 +45,9 @@ struct estimate member_estimate(const json_t *object, const char *name, double f
 
     return isnan(estimate.mean) ? estimate_exact(fallback) : estimate;
 }
+
+void member_fact(struct page *page, const char *term, const json_t *object, const char *name,
+                 enum number_unit unit)
+{
+    html_fact(page, term, number_text(member_number(object, name), unit).text);
+}

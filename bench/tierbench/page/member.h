@@ -3,6 +3,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_MEMBER_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_MEMBER_H
 
+#include "tierbench/page/html.h"
 #include "tierbench/page/number.h"
 
 #include <jansson.h>
@@ -20,5 +21,9 @@ struct estimate member_interval(const json_t *interval);
 
 /* Returns the interval object.intervals.name, or else `fallback` without an interval. */
 struct estimate member_estimate(const json_t *object, const char *name, double fallback);
+
+/* Writes a number with html_fact(), if it is known. */
+void member_fact(struct page *page, const char *term, const json_t *object, const char *name,
+                 enum number_unit unit);
 
 #endif

@@ -26,21 +26,26 @@ static struct scaled scale_by(double value, double step, const char *const *suff
     return (struct scaled){value, suffixes[0]};
 }
 
-static struct scaled scale(double value, enum unit unit, bool tick)
+static struct scaled scale(double value, enum number_unit unit, bool tick)
 {
     static const char *const bytes[] = {" B", " KiB", " MiB", " GiB", " TiB", " PiB", " EiB", NULL};
     static const char *const times[] = {" µs", " ms", " s", NULL};
+    static const char *const rates[] = {"/s", "k/s", "M/s", "G/s", NULL};
     static const char *const thousands[] = {"", "k", "M", "G", "T", NULL};
 
     switch (unit) {
-    case UNIT_BYTES:
+    case NUMBER_BYTES:
         return scale_by(value, 1024, bytes);
-    case UNIT_MICROSECONDS:
+    case NUMBER_MICROSECONDS:
         return scale_by(value, 1000, times);
-    case UNIT_SHARE:
-    case UNIT_CHANGE:
+    case NUMBER_SHARE:
+    case NUMBER_CHANGE:
         return (struct scaled){value * 100, " %"};
-    case UNIT_SECONDS:
+    case NUMBER_RATE:
+        return tick ? scale_by(value, 1000, rates) : (struct scaled){value, "/s"};
+    case NUMBER_POINTS:
+        return (struct scaled){value * 100, " pp"};
+    case NUMBER_SECONDS:
         return (struct scaled){value, " s"};
     default:
         return tick ? scale_by(value, 1000, thousands) : (struct scaled){value, ""};
@@ -76,7 +81,7 @@ static struct number digits_of(double value, int decimals, bool trims_zeros)
     return grouped;
 }
 
-static struct number format(double value, enum unit unit, bool tick)
+static struct number format(double value, enum number_unit unit, bool tick)
 {
     struct number number = {{0}};
 
@@ -84,15 +89,16 @@ static struct number format(double value, enum unit unit, bool tick)
         return number;
     }
     struct scaled scaled = scale(fabs(value), unit, tick);
+    bool has_sign = unit == NUMBER_CHANGE || unit == NUMBER_POINTS;
     int decimals = decimals_for(scaled.value, tick ? TICK_DIGITS : 3);
-    if (!tick && (unit == UNIT_SHARE || unit == UNIT_CHANGE)) {
+    if (!tick && (unit == NUMBER_SHARE || has_sign)) {
         decimals = (int)fmax(2, decimals_for(scaled.value, 1));
-    } else if (!tick && (unit == UNIT_COUNT || unit == UNIT_BYTES) && fabs(value) < 1024 &&
+    } else if (!tick && (unit == NUMBER_COUNT || unit == NUMBER_BYTES) && fabs(value) < 1024 &&
                value == floor(value)) {
         decimals = 0;
     }
-    const char *sign = value < 0 ? MINUS : value > 0 && unit == UNIT_CHANGE ? "+" : "";
-    const char *suffix = tick && value == 0 && unit != UNIT_SHARE ? "" : scaled.suffix;
+    const char *sign = value < 0 ? MINUS : value > 0 && has_sign ? "+" : "";
+    const char *suffix = tick && value == 0 && unit != NUMBER_SHARE ? "" : scaled.suffix;
     bool blank = suffix[0] == ' ';
     text_format(number.text, sizeof(number.text), "%s%s%s%s", sign,
                 digits_of(scaled.value, decimals, tick).text, blank ? NO_BREAK_SPACE : "",
@@ -100,24 +106,26 @@ static struct number format(double value, enum unit unit, bool tick)
     return number;
 }
 
-struct number number_text(double value, enum unit unit)
+struct number number_text(double value, enum number_unit unit)
 {
     return format(value, unit, false);
 }
 
-struct number number_tick(double value, enum unit unit)
+struct number number_tick(double value, enum number_unit unit)
 {
     return format(value, unit, true);
 }
 
-const char *number_unit_name(enum unit unit)
+const char *number_unit_name(enum number_unit unit)
 {
     switch (unit) {
-    case UNIT_BYTES:
+    case NUMBER_RATE:
+        return "1/s";
+    case NUMBER_BYTES:
         return "bytes";
-    case UNIT_MICROSECONDS:
+    case NUMBER_MICROSECONDS:
         return "µs";
-    case UNIT_SECONDS:
+    case NUMBER_SECONDS:
         return "s";
     default:
         return "";
@@ -132,4 +140,16 @@ struct estimate estimate_exact(double value)
 bool estimate_has_interval(struct estimate estimate)
 {
     return estimate.low < estimate.high;
+}
+
+struct number estimate_text(struct estimate estimate, enum number_unit unit)
+{
+    struct number number = number_text(estimate.mean, unit);
+    size_t length = strlen(number.text);
+
+    if (estimate_has_interval(estimate)) {
+        text_format(number.text + length, sizeof(number.text) - length, " (%s to %s)",
+                    number_text(estimate.low, unit).text, number_text(estimate.high, unit).text);
+    }
+    return number;
 }

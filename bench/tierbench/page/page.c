@@ -1,8 +1,10 @@
 /* See page.h. The page is made in memory, so that a failure there leaves an old file as it is. It
- * is static HTML with inline SVG; page.js only adds sorting, copying and highlighting. */
+ * is static HTML with inline SVG; page.js only adds sorting, copying and saving. */
 #include "tierbench/page/page.h"
 
+#include "tierbench/base/text.h"
 #include "tierbench/page/about.h"
+#include "tierbench/page/command/command.h"
 #include "tierbench/page/member.h"
 
 #include <errno.h>
@@ -20,14 +22,15 @@ struct command {
     const char *name;
     const char *member; /* By which its results are known: those of release 0.1.0 name no command */
     const char *title;
-    const char *subject; /* The member that says what was measured */
+    const char *subject; /* The member that says what was measured; NULL for two files */
+    void (*write)(struct page *page, const json_t *results);
 };
 
 static const struct command commands[] = {
-    {"compare", "rows", "Two results compared", "compared"},
-    {"simulate", "results", "Miss ratios of eviction policies", "trace"},
-    {"run", "policies", "Memory, SSD and disk under load", "load"},
-    {"replay", "statuses", "A cluster under load", "load"},
+    {"compare", "rows", "Two results compared", NULL, page_of_compare},
+    {"simulate", "results", "Miss ratios of eviction policies", "trace", page_of_simulate},
+    {"run", "policies", "Memory, SSD and disk under load", "load", page_of_run},
+    {"replay", "statuses", "A cluster under load", "load", page_of_replay},
 };
 
 static int refuse(const char *path, const char *why)
@@ -81,14 +84,19 @@ static void write_head(struct page *page, const struct command *command, const c
 
 static void write_document(struct page *page, const struct command *command, const json_t *results)
 {
-    const char *subject = member_text(results, command->subject);
+    char files[2 * PATH_MAX];
 
+    text_format(files, sizeof(files), "A is %s, B is %s",
+                member_text(json_object_get(results, "a"), "file"),
+                member_text(json_object_get(results, "b"), "file"));
+    const char *subject = command->subject != NULL ? member_text(results, command->subject) : files;
     write_head(page, command, subject);
     fprintf(page->out, "<body><main><header><p class=\"origin\">tierbench %s</p><h1>%s</h1>\n",
             command->name, command->title);
     html_element(page, "p class=\"subject\"", subject);
     fputs("</header>\n", page->out);
     about_findings(page, results);
+    command->write(page, results);
     about_method(page, results);
     fprintf(page->out, "</main><script>%s</script></body></html>\n", page_js);
 }

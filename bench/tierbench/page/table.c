@@ -26,7 +26,7 @@ void table_text_column(struct table *table, const char *name)
     html_element(table->page, "th scope=\"col\" class=\"text\"", name);
 }
 
-void table_column(struct table *table, const char *name, enum unit unit)
+void table_column(struct table *table, const char *name, enum number_unit unit)
 {
     char tag[48];
 
@@ -44,12 +44,12 @@ void table_text(struct table *table, const char *text)
     html_element(table->page, "td class=\"text\"", text);
 }
 
-void table_number(struct table *table, double value, enum unit unit)
+void table_number(struct table *table, double value, enum number_unit unit)
 {
     table_estimate(table, estimate_exact(value), unit, false);
 }
 
-void table_estimate(struct table *table, struct estimate estimate, enum unit unit, bool best)
+void table_estimate(struct table *table, struct estimate estimate, enum number_unit unit, bool best)
 {
     FILE *out = table->page->out;
 

@@ -20,16 +20,17 @@ struct table table_begin_numbers(struct page *page);
 
 void table_text_column(struct table *table, const char *name);
 
-void table_column(struct table *table, const char *name, enum unit unit);
+void table_column(struct table *table, const char *name, enum number_unit unit);
 
 void table_row(struct table *table);
 
 void table_text(struct table *table, const char *text);
 
-void table_number(struct table *table, double value, enum unit unit);
+void table_number(struct table *table, double value, enum number_unit unit);
 
 /* `best` emphasizes the cell. */
-void table_estimate(struct table *table, struct estimate estimate, enum unit unit, bool best);
+void table_estimate(struct table *table, struct estimate estimate, enum number_unit unit,
+                    bool best);
 
 void table_end(struct table *table);
 

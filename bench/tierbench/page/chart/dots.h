@@ -1,0 +1,36 @@
+/* A chart of rows over one axis: a name, then a bar or some marks with their intervals, then a
+ * note. */
+#ifndef TIERKV_BENCH_TIERBENCH_PAGE_CHART_DOTS_H
+#define TIERKV_BENCH_TIERBENCH_PAGE_CHART_DOTS_H
+
+#include "tierbench/page/chart/axis.h"
+#include "tierbench/page/chart/svg.h"
+
+#define DOTS_MARKS_MAX 4
+
+struct dot_row {
+    const char *group; /* A heading for this row and the next ones of that group; or NULL */
+    const char *name;
+    struct svg_style style;
+    struct estimate marks[DOTS_MARKS_MAX]; /* NAN is left out */
+    char note[80];
+};
+
+/* Rows and texts are borrowed. */
+struct dots {
+    struct axis axis;
+    const struct dot_row *rows;
+    size_t n;
+    bool bars; /* From 0 to the mark */
+    /* With names, each row has that many marks, and a legend explains their shapes. Else one. */
+    const char *mark_names[DOTS_MARKS_MAX];
+};
+
+/* Returns a row with one mark, and its value as the note. */
+struct dot_row dots_row(const char *name, struct svg_style style, struct estimate value,
+                        enum number_unit unit);
+
+/* Many rows become several charts with the same axis, each of which fits a printed page. */
+void dots_draw(struct page *page, const struct dots *chart, bool panel);
+
+#endif

@@ -1,0 +1,217 @@
+/* See splits.h. The charts of all policies have the same axes. */
+#include "tierbench/page/command/splits.h"
+
+#include "tierbench/base/text.h"
+#include "tierbench/page/chart/lines.h"
+#include "tierbench/page/member.h"
+#include "tierbench/page/table.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const struct {
+    const char *member, *name;
+    enum number_unit unit;
+} columns[] = {
+    {"hot_bytes", "Memory", NUMBER_BYTES},
+    {"warm_bytes", "SSD", NUMBER_BYTES},
+    {"cold_bytes", "Disk", NUMBER_BYTES},
+    {"share_hot", "Hot share", NUMBER_SHARE},
+    {"share_cold", "Cold share", NUMBER_SHARE},
+    {"cost", "Cost", NUMBER_PLAIN},
+    {"latency_us", "Mean read", NUMBER_MICROSECONDS},
+};
+
+static const json_t *splits_of(const json_t *policy)
+{
+    const json_t *splits = json_object_get(policy, "splits");
+
+    return json_is_object(splits) ? splits : NULL;
+}
+
+static bool is_known(const json_t *split)
+{
+    return !isnan(member_number(split, "cost") + member_number(split, "latency_us"));
+}
+
+/* If no split meets the target, "cheapest" is the one that comes nearest. */
+static const char *name_of_chosen(const json_t *splits)
+{
+    return json_is_false(json_object_get(splits, "feasible")) ? "nearest" : "cheapest";
+}
+
+static void add_callout(struct lines *chart, const json_t *split, const char *name,
+                        struct svg_style style)
+{
+    if (!is_known(split)) {
+        return;
+    }
+    struct callout *callout = &chart->callouts[chart->n_callouts++];
+    *callout = (struct callout){name, "", member_number(split, "cost"),
+                                member_number(split, "latency_us"), style};
+    text_format(callout->detail, sizeof(callout->detail), "%s for %s",
+                number_text(callout->y, NUMBER_MICROSECONDS).text,
+                number_text(callout->x, NUMBER_PLAIN).text);
+    axis_include(&chart->x, callout->x);
+    axis_include(&chart->y, callout->y);
+}
+
+/* Replaces the chart's content. Its axes only grow. */
+static void fill(struct lines *chart, const json_t *splits)
+{
+    const json_t *frontier = json_object_get(splits, "frontier");
+    size_t n = json_array_size(frontier), drawn = n < LINES_POINTS_MAX ? n : LINES_POINTS_MAX;
+
+    chart->n = chart->n_callouts = 0;
+    lines_add(chart, "frontier", svg_style_of(0));
+    for (size_t i = 0; i < drawn; i++) {
+        const json_t *split = json_array_get(frontier, drawn == n ? i : i * (n - 1) / (drawn - 1));
+        lines_add_point(chart, member_number(split, "cost"),
+                        estimate_exact(member_number(split, "latency_us")));
+    }
+    add_callout(chart, json_object_get(splits, "measured"), "measured",
+                (struct svg_style){"colour1", SVG_SQUARE});
+    add_callout(chart, json_object_get(splits, "cheapest"), name_of_chosen(splits),
+                (struct svg_style){"colour2", SVG_DIAMOND});
+    chart->rule_y = member_number(splits, "target_us");
+    chart->rule_name = isnan(chart->rule_y) ? NULL : "target";
+    axis_include(&chart->y, chart->rule_y);
+}
+
+static void spell_out_split(struct page *page, const char *opening, const json_t *split)
+{
+    fprintf(page->out,
+            "%s <b>%s of memory, %s of SSD and %s of disk</b>. It costs %s a month, and a mean "
+            "read takes %s. ",
+            opening, number_text(member_number(split, "hot_bytes"), NUMBER_BYTES).text,
+            number_text(member_number(split, "warm_bytes"), NUMBER_BYTES).text,
+            number_text(member_number(split, "cold_bytes"), NUMBER_BYTES).text,
+            number_text(member_number(split, "cost"), NUMBER_PLAIN).text,
+            number_text(member_number(split, "latency_us"), NUMBER_MICROSECONDS).text);
+}
+
+static void spell_out(struct page *page, const json_t *splits)
+{
+    const json_t *cheapest = json_object_get(splits, "cheapest");
+    bool feasible = !json_is_false(json_object_get(splits, "feasible"));
+    struct number target = number_text(member_number(splits, "target_us"), NUMBER_MICROSECONDS);
+    double in_memory = member_number(splits, "memory_cost");
+
+    fputs("<p class=\"answer\">", page->out);
+    fprintf(page->out, feasible ? "The target is %s. " : "No split meets the target of %s. ",
+            target.text);
+    if (is_known(cheapest)) {
+        spell_out_split(page, feasible ? "The cheapest split that meets it has" : "The nearest has",
+                        cheapest);
+    }
+    if (!isnan(in_memory)) {
+        fprintf(page->out, "All data in memory would cost %s.",
+                number_text(in_memory, NUMBER_PLAIN).text);
+    }
+    fputs("</p>\n", page->out);
+}
+
+static void write_row(struct table *table, const json_t *policy, const char *name,
+                      const json_t *split)
+{
+    if (is_known(split)) {
+        table_row(table);
+        table_text(table, member_text(policy, "policy"));
+        table_text(table, name);
+        for (size_t i = 0; i < sizeof(columns) / sizeof(columns[0]); i++) {
+            table_number(table, member_number(split, columns[i].member), columns[i].unit);
+        }
+    }
+}
+
+static void write_table(struct page *page, const json_t *const *policies, size_t n)
+{
+    struct table table = table_begin_numbers(page);
+
+    table_text_column(&table, "Policy");
+    table_text_column(&table, "Split");
+    for (size_t i = 0; i < sizeof(columns) / sizeof(columns[0]); i++) {
+        table_column(&table, columns[i].name, columns[i].unit);
+    }
+    for (size_t p = 0; p < n; p++) {
+        const json_t *splits = splits_of(policies[p]),
+                     *frontier = json_object_get(splits, "frontier");
+        write_row(&table, policies[p], "measured", json_object_get(splits, "measured"));
+        write_row(&table, policies[p], name_of_chosen(splits), json_object_get(splits, "cheapest"));
+        for (size_t i = 0; i < json_array_size(frontier); i++) {
+            write_row(&table, policies[p], "frontier", json_array_get(frontier, i));
+        }
+    }
+    table_end(&table);
+}
+
+static void draw(struct page *page, struct lines *chart, const json_t *const *policies, size_t n)
+{
+    html_figure_begin(page, "Cost against latency",
+                      "Each point is a split of the data over memory, SSD and disk. On the "
+                      "frontier no other split is "
+                      "both cheaper and faster. The points come from the measured latencies and "
+                      "the simulated miss ratios.");
+    if (n == 1) {
+        lines_draw(page, chart, false);
+        spell_out(page, splits_of(policies[0]));
+    } else {
+        html_panels_begin(page);
+        for (size_t p = 0; p < n; p++) {
+            if (splits_of(policies[p]) != NULL) {
+                fill(chart, splits_of(policies[p]));
+                html_panel_begin(page, member_text(policies[p], "policy"));
+                lines_draw(page, chart, true);
+                spell_out(page, splits_of(policies[p]));
+                html_panel_end(page);
+            }
+        }
+        html_panels_end(page);
+    }
+    write_table(page, policies, n);
+    html_figure_end(page);
+}
+
+/* Policies with the same reason share one remark. */
+static void write_reasons(struct page *page, const json_t *const *policies, size_t n)
+{
+    bool told[LINES_MAX] = {false};
+
+    for (size_t p = 0; p < n; p++) {
+        const char *why = member_text(policies[p], "splits_unknown");
+        if (why[0] == '\0' || told[p]) {
+            continue;
+        }
+        fputs("<p class=\"remark\">Cost against latency is not known for ", page->out);
+        for (size_t other = p; other < n; other++) {
+            if (strcmp(why, member_text(policies[other], "splits_unknown")) == 0) {
+                fputs(other > p ? ", " : "", page->out);
+                html_text(page, member_text(policies[other], "policy"));
+                told[other] = true;
+            }
+        }
+        fputs(": ", page->out);
+        html_text(page, why);
+        fputs(why[strlen(why) - 1] == '.' ? "</p>\n" : ".</p>\n", page->out);
+    }
+}
+
+void splits_figure(struct page *page, const json_t *const *policies, size_t n)
+{
+    struct lines *chart = lines_make(page, axis_make("Cost for a month", NUMBER_PLAIN, true),
+                                     axis_make("Mean read latency", NUMBER_MICROSECONDS, true));
+    bool any = false;
+
+    for (size_t p = 0; chart != NULL && p < n; p++) {
+        if (splits_of(policies[p]) != NULL) {
+            fill(chart, splits_of(policies[p]));
+            any |= lines_have_points(chart) || chart->n_callouts > 0;
+        }
+    }
+    if (any) {
+        draw(page, chart, policies, n);
+    }
+    write_reasons(page, policies, n);
+    free(chart);
+}

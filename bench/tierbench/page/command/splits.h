@@ -1,0 +1,12 @@
+/* The figure of cost against latency for the splits of the data over the tiers. */
+#ifndef TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_SPLITS_H
+#define TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_SPLITS_H
+
+#include "tierbench/page/html.h"
+
+#include <jansson.h>
+
+/* Draws a chart for each of the `n` policies that has "splits". For the others it says why not. */
+void splits_figure(struct page *page, const json_t *const *policies, size_t n);
+
+#endif

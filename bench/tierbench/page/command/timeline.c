@@ -1,0 +1,252 @@
+/* See timeline.h. A sample describes the time since the sample before it, so it is drawn as a step.
+ * A single sample thus fills its chart. */
+#include "tierbench/page/command/timeline.h"
+
+#include "tierbench/base/text.h"
+#include "tierbench/page/chart/axis.h"
+#include "tierbench/page/chart/svg.h"
+#include "tierbench/page/member.h"
+#include "tierbench/page/table.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#define TIERS       3
+#define STEPS_MAX   100 /* Longer series are averaged */
+#define NAMES_WIDTH 62
+
+static const char *const tier_names[TIERS] = {"hot", "warm", "cold"};
+
+static const struct kind {
+    const char *title, *explanation, *axis;
+    enum number_unit unit;
+    const char *members[TIERS];
+} kinds[] = {
+    [TIMELINE_SHARES] = {"Reads by tier over time",
+                         "The share of the reads that each tier answered. Hot is memory, warm is "
+                         "SSD, cold is disk.",
+                         "Share of reads",
+                         NUMBER_SHARE,
+                         {"share_hot", "share_warm", "share_cold"}},
+    [TIMELINE_BYTES] = {"Data by tier over time",
+                        "The space that each tier used, stacked. A value can be in several tiers.",
+                        "Used space",
+                        NUMBER_BYTES,
+                        {"hot_bytes", "warm_bytes", "cold_bytes"}},
+};
+
+struct step {
+    double end_seconds;
+    double values[TIERS];
+};
+
+struct series {
+    const char *name;
+    struct step steps[STEPS_MAX];
+    size_t n;
+    bool averaged;
+};
+
+/* Shares are weighted by the rate of reads, so that a pause does not count as misses. */
+static void read_series(const json_t *owner, const struct kind *kind, struct series *series)
+{
+    const json_t *samples = json_object_get(owner, "series");
+    size_t n = json_array_size(samples), stride = (n + STEPS_MAX - 1) / STEPS_MAX;
+
+    series->name = member_text(owner, "policy");
+    series->averaged = stride > 1;
+    for (size_t first = 0; first < n; first += stride) {
+        struct step step = {0};
+        double weights = 0;
+        for (size_t i = first; i < first + stride && i < n; i++) {
+            const json_t *sample = json_array_get(samples, i);
+            double rate = member_number(sample, "reads_per_second");
+            double weight = kind->unit == NUMBER_SHARE && rate >= 0 ? fmax(rate, 1e-9) : 1;
+            step.end_seconds = fmax(step.end_seconds, member_number(sample, "seconds"));
+            weights += weight;
+            for (size_t t = 0; t < TIERS; t++) {
+                step.values[t] += weight * fmax(0, member_number(sample, kind->members[t]));
+            }
+        }
+        for (size_t t = 0; t < TIERS; t++) {
+            step.values[t] /= weights;
+        }
+        series->steps[series->n++] = step;
+    }
+}
+
+/* Returns the sum of the first `n` tiers. */
+static double level(const struct step *step, size_t n)
+{
+    double sum = 0;
+
+    for (size_t t = 0; t < n; t++) {
+        sum += step->values[t];
+    }
+    return sum;
+}
+
+/* The layers begin at the axis, and the lower ones cover the upper ones. */
+static void draw_layers(struct page *page, const struct series *series, const struct axis *x,
+                        const struct axis *y)
+{
+    for (size_t t = TIERS; t-- > 0;) {
+        fprintf(page->out, "<path class=\"area %s\" d=\"M%.1f %.1f", tier_names[t], x->from,
+                y->from);
+        for (size_t i = 0; i < series->n; i++) {
+            const struct step *step = &series->steps[i];
+            fprintf(page->out, "V%.1fH%.1f", axis_position(y, level(step, t + 1)),
+                    fmax(axis_position(x, step->end_seconds), x->from + 2));
+        }
+        fprintf(page->out, "V%.1fz\"/>\n", y->from);
+    }
+}
+
+static void draw_spots(struct page *page, const struct series *series, const struct axis *x,
+                       const struct axis *y)
+{
+    double left = x->from;
+
+    for (size_t i = 0; i < series->n; i++) {
+        const struct step *step = &series->steps[i];
+        double right = fmax(left, axis_position(x, step->end_seconds));
+        fprintf(page->out, "<path class=\"spot\" d=\"M%.1f %.0fV%.0fH%.1fV%.0fz\"><title>until %s",
+                left, y->from, y->to, right, y->from,
+                number_text(step->end_seconds, NUMBER_SECONDS).text);
+        for (size_t t = 0; t < TIERS; t++) {
+            fprintf(page->out, "\n%s %s", tier_names[t],
+                    number_text(step->values[t], y->unit).text);
+        }
+        fputs("</title></path>\n", page->out);
+        left = right;
+    }
+}
+
+static void draw_names(struct page *page, const struct step *last, const struct axis *x,
+                       const struct axis *y)
+{
+    struct svg_place places[TIERS];
+
+    for (size_t i = 0; i < TIERS; i++) {
+        size_t t = TIERS - 1 - i;
+        places[i] =
+            (struct svg_place){axis_position(y, level(last, t) + last->values[t] / 2), 0, i};
+    }
+    svg_spread(places, TIERS, SVG_LINE, y->to, y->from - 2);
+    for (size_t i = 0; i < TIERS; i++) {
+        const char *name = tier_names[TIERS - 1 - places[i].index];
+        fprintf(page->out, "<g class=\"%s\">", name);
+        svg_line(page, x->to + 1, places[i].wanted, x->to + 11, places[i].given, "leader");
+        svg_mark(page, x->to + 17, places[i].given, SVG_SQUARE, "swatch", NULL);
+        svg_text(page, x->to + 25, places[i].given, SVG_START, "name", name, NAMES_WIDTH);
+        fputs("</g>\n", page->out);
+    }
+}
+
+static void draw(struct page *page, const struct series *series, struct axis y, enum svg_size size)
+{
+    struct axis x = axis_make("Time", NUMBER_SECONDS, false);
+    double width = svg_width(size), top = 36, bottom = top + (size == SVG_SIZE_WIDE ? 220 : 156);
+
+    x.tight = true;
+    axis_include(&x, 0);
+    for (size_t i = 0; i < series->n; i++) {
+        axis_include(&x, series->steps[i].end_seconds);
+    }
+    axis_fit(&y, bottom, top);
+    axis_fit(&x, axis_margin(&y), width - NAMES_WIDTH);
+    svg_begin(page, size, bottom + AXIS_BELOW, y.title);
+    axis_draw_vertical(page, &y, x.from, x.to, 10, width);
+    draw_layers(page, series, &x, &y);
+    axis_draw_horizontal(page, &x, bottom, bottom, width);
+    if (y.unit == NUMBER_SHARE && series->n == 1 && level(&series->steps[0], TIERS) == 0) {
+        svg_text(page, (x.from + x.to) / 2, (top + bottom) / 2, SVG_MIDDLE, "note",
+                 "No tier answered a read", width);
+    }
+    draw_names(page, &series->steps[series->n - 1], &x, &y);
+    if (size != SVG_SIZE_NARROW) {
+        draw_spots(page, series, &x, &y);
+    }
+    svg_end(page);
+}
+
+static void write_table(struct page *page, const struct series *all, size_t n,
+                        enum number_unit unit)
+{
+    struct table table = table_begin_numbers(page);
+    bool named = all[0].name[0] != '\0';
+
+    if (named) {
+        table_text_column(&table, "Policy");
+    }
+    table_column(&table, "Until", NUMBER_SECONDS);
+    for (size_t t = 0; t < TIERS; t++) {
+        table_column(&table, tier_names[t], unit);
+    }
+    for (const struct series *series = all; series < all + n; series++) {
+        for (size_t i = 0; i < series->n; i++) {
+            table_row(&table);
+            if (named) {
+                table_text(&table, series->name);
+            }
+            table_number(&table, series->steps[i].end_seconds, NUMBER_SECONDS);
+            for (size_t t = 0; t < TIERS; t++) {
+                table_number(&table, series->steps[i].values[t], unit);
+            }
+        }
+    }
+    table_end(&table);
+}
+
+static void write_figure(struct page *page, const struct series *all, size_t n,
+                         const struct kind *kind)
+{
+    struct axis y = axis_make(kind->axis, kind->unit, false);
+    bool averaged = false, single = true;
+    char explanation[320];
+
+    axis_include(&y, 0);
+    axis_include(&y, kind->unit == NUMBER_SHARE ? 1 : 0);
+    for (const struct series *series = all; series < all + n; series++) {
+        averaged |= series->averaged;
+        single &= series->n == 1;
+        for (size_t i = 0; kind->unit != NUMBER_SHARE && i < series->n; i++) {
+            axis_include(&y, level(&series->steps[i], TIERS));
+        }
+    }
+    text_format(explanation, sizeof(explanation), "%s%s", kind->explanation,
+                averaged ? " Each step is the mean of several samples."
+                : single ? " The run was short: it has one sample."
+                         : "");
+    html_figure_begin(page, kind->title, explanation);
+    if (n == 1) {
+        draw(page, all, y, SVG_SIZE_WIDE);
+        draw(page, all, y, SVG_SIZE_NARROW);
+    } else {
+        html_panels_begin(page);
+        for (size_t i = 0; i < n; i++) {
+            html_panel_begin(page, all[i].name);
+            draw(page, &all[i], y, SVG_SIZE_PANEL);
+            html_panel_end(page);
+        }
+        html_panels_end(page);
+    }
+    write_table(page, all, n, kind->unit);
+    html_figure_end(page);
+}
+
+void timeline_figure(struct page *page, const json_t *const *owners, size_t n,
+                     enum timeline_kind kind)
+{
+    struct series *all = html_allocate(page, n, sizeof(*all));
+    size_t n_drawn = 0;
+
+    for (size_t i = 0; all != NULL && i < n; i++) {
+        read_series(owners[i], &kinds[kind], &all[n_drawn]);
+        n_drawn += all[n_drawn].n > 0;
+    }
+    if (n_drawn > 0) {
+        write_figure(page, all, n_drawn, &kinds[kind]);
+    }
+    free(all);
+}

@@ -1,0 +1,16 @@
+/* The figure of the three tiers over time: stacked areas, with a panel for each series. */
+#ifndef TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_TIMELINE_H
+#define TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_TIMELINE_H
+
+#include "tierbench/page/html.h"
+
+#include <jansson.h>
+
+enum timeline_kind { TIMELINE_SHARES, TIMELINE_BYTES };
+
+/* Each of the `n` owners has the member "series", and may have "policy". Writes nothing if no
+ * series has a sample. */
+void timeline_figure(struct page *page, const json_t *const *owners, size_t n,
+                     enum timeline_kind kind);
+
+#endif
