@@ -5,6 +5,7 @@
 #include "tierbench/base/text.h"
 #include "tierkv/version.h"
 
+#include <assert.h>
 #include <math.h>
 #include <sched.h>
 #include <stdarg.h>
@@ -121,6 +122,26 @@ json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds
         "{s:s, s:s, s:o, s:s, s:o, s:I, s:o}", "command", command, "version", TIERKV_VERSION,
         "command_line", results_text(command_line != NULL ? command_line : ""), "started", when,
         "machine", machine(), "rounds", (json_int_t)(n_seeds > 0 ? n_seeds : 1), "seeds", list);
+}
+
+json_t *results_about_rounds(const char *command, uint64_t seed, size_t rounds)
+{
+    uint64_t seeds[STATISTICS_ROUNDS_MAX] = {0};
+
+    assert(rounds <= STATISTICS_ROUNDS_MAX);
+    for (size_t i = 0; i < rounds; i++) {
+        seeds[i] = seed + i;
+    }
+    return results_about(command, seeds, rounds);
+}
+
+json_t *results_unless(int error, json_t *value)
+{
+    if (error != 0) {
+        json_decref(value);
+        return NULL;
+    }
+    return value;
 }
 
 static json_t *interval_up_to(const double *values, size_t n, double most)

@@ -16,6 +16,9 @@ void results_begin(int argc, char **argv);
  * round. NULL if out of memory, like the next functions. */
 json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds);
 
+/* The same for rounds with the seeds `seed`, `seed` + 1, and so on. */
+json_t *results_about_rounds(const char *command, uint64_t seed, size_t rounds);
+
 /* Returns {"mean", "low", "high", "values"} for a figure of `n` rounds that cannot be negative.
  * The interval is cut at 0. */
 json_t *results_interval(const double *values, size_t n);
@@ -25,6 +28,9 @@ json_t *results_share_interval(const double *values, size_t n);
 
 /* Returns a JSON string, with U+FFFD for each byte that is not UTF-8. */
 json_t *results_text(const char *text);
+
+/* Returns `value`, unless `error` says that a part of it is missing. Then it frees it. */
+json_t *results_unless(int error, json_t *value);
 
 /* Appends a sentence to a JSON array, such as "findings". Cuts it at 1,000 bytes. */
 __attribute__((format(printf, 2, 3))) void results_say(json_t *sentences, const char *format, ...);

@@ -1,30 +1,77 @@
 /* See metrics.h. Each request has a connection of its own. */
 #include "tierbench/replay/metrics.h"
 
-#include "tierbench/replay/h2_client.h"
-
+#include <assert.h>
+#include <math.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define ANSWER_BYTES_MAX ((size_t)1 << 20)
 #define POLLS_MAX        10000 /* Each poll brings bytes, or the time is up */
+#define PREFIX_BYTES     80
 
-static uint64_t value_of(const char *text, const char *name)
+const char *const replay_tier_names[REPLAY_TIERS] = {"hot", "warm", "cold"};
+
+/* Returns the rest of the first line that begins with `prefix`, or NULL. */
+static const char *line_after(const char *text, const char *prefix)
 {
-    size_t length = strlen(name);
+    size_t length = strlen(prefix);
 
     for (const char *line = text; line != NULL; line = strchr(line, '\n')) {
         line += *line == '\n';
-        if (strncmp(line, name, length) == 0 && line[length] == ' ') {
-            return (uint64_t)strtod(line + length, NULL);
+        if (strncmp(line, prefix, length) == 0) {
+            return line + length;
         }
     }
-    return 0;
+    return NULL;
+}
+
+/* Reads a number and multiplies it. Whatever cannot be a count becomes 0. */
+static uint64_t count_in(const char *text, double factor)
+{
+    double value = text != NULL ? round(strtod(text, NULL) * factor) : 0;
+
+    return value >= 0 && value < 0x1p63 ? (uint64_t)value : 0;
+}
+
+static uint64_t value_of(const char *text, const char *name)
+{
+    char prefix[PREFIX_BYTES];
+
+    snprintf(prefix, sizeof(prefix), "%s ", name);
+    return count_in(line_after(text, prefix), 1);
+}
+
+/* Each line has a limit in seconds, and counts all times up to it. */
+static void parse_histogram(const char *text, const char *tier, struct replay_histogram *histogram)
+{
+    char prefix[PREFIX_BYTES];
+    size_t bucket = 0;
+
+    *histogram = (struct replay_histogram){0};
+    snprintf(prefix, sizeof(prefix), "tierkv_read_latency_seconds_sum{tier=\"%s\"} ", tier);
+    histogram->sum_us = count_in(line_after(text, prefix), 1e6);
+    snprintf(prefix, sizeof(prefix), "tierkv_read_latency_seconds_bucket{tier=\"%s\",le=\"", tier);
+    for (const char *rest = line_after(text, prefix); rest != NULL;
+         rest = line_after(rest, prefix)) {
+        uint64_t limit_us = count_in(rest, 1e6), count = count_in(strchr(rest, ' '), 1);
+        while (bucket + 1 < REPLAY_BUCKETS && UINT64_C(1) << bucket < limit_us) {
+            bucket++;
+        }
+        if (count > histogram->count) {
+            histogram->buckets[bucket] += count - histogram->count;
+            histogram->count = count;
+        }
+    }
 }
 
 void replay_metrics_parse(const char *text, struct replay_hits *ret_hits)
 {
+    for (size_t tier = 0; tier < REPLAY_TIERS; tier++) {
+        parse_histogram(text, replay_tier_names[tier], &ret_hits->latencies[tier]);
+    }
     ret_hits->hot = value_of(text, "tierkv_tiers_hits_hot_total");
     ret_hits->warm = value_of(text, "tierkv_tiers_hits_warm_total");
     ret_hits->cold = value_of(text, "tierkv_tiers_hits_cold_total");
@@ -72,23 +119,62 @@ static bool fetch_metrics(const char *address, unsigned timeout_ms, char *answer
     return true;
 }
 
-int replay_metrics_add(const char *address, unsigned timeout_ms, struct replay_hits *hits)
+static bool add_growth(uint64_t *sum, uint64_t before, uint64_t after)
 {
-    char *answer = malloc(ANSWER_BYTES_MAX + 1);
-    struct replay_hits found;
-    int error = -1;
+    *sum += after - before;
+    return after >= before;
+}
 
-    if (answer != NULL && fetch_metrics(address, timeout_ms, answer)) {
-        replay_metrics_parse(answer, &found);
-        hits->hot += found.hot;
-        hits->warm += found.warm;
-        hits->cold += found.cold;
-        hits->misses += found.misses;
-        hits->flushed_bytes += found.flushed_bytes;
-        hits->demoted_bytes += found.demoted_bytes;
-        hits->compacted_bytes += found.compacted_bytes;
-        error = 0;
+bool replay_hits_add(struct replay_hits *sum, const struct replay_hits *before,
+                     const struct replay_hits *after)
+{
+#define ADD(counter) add_growth(&sum->counter, before->counter, after->counter)
+    bool grown = ADD(hot) && ADD(warm) && ADD(cold) && ADD(misses) && ADD(flushed_bytes) &&
+                 ADD(demoted_bytes) && ADD(compacted_bytes);
+
+    for (size_t tier = 0; tier < REPLAY_TIERS; tier++) {
+        grown = grown && ADD(latencies[tier].count) && ADD(latencies[tier].sum_us);
+        for (size_t i = 0; i < REPLAY_BUCKETS; i++) {
+            grown = grown && ADD(latencies[tier].buckets[i]);
+        }
+    }
+#undef ADD
+    return grown;
+}
+
+size_t replay_metrics_ask(const struct replay_options *options, struct replay_hits *ret_hits)
+{
+    static const struct replay_hits none;
+    char *answer = malloc(ANSWER_BYTES_MAX + 1);
+    size_t n = 0;
+
+    *ret_hits = none;
+    for (size_t i = 0; answer != NULL && i < options->n_addresses; i++) {
+        if (fetch_metrics(options->addresses[i], (unsigned)(options->timeout * 1000), answer)) {
+            struct replay_hits found;
+            replay_metrics_parse(answer, &found);
+            n += replay_hits_add(ret_hits, &none, &found);
+        }
     }
     free(answer);
-    return error;
+    return n;
+}
+
+double replay_histogram_mean_us(const struct replay_histogram *histogram)
+{
+    assert(histogram->count > 0);
+    return (double)histogram->sum_us / (double)histogram->count;
+}
+
+double replay_histogram_quantile_us(const struct replay_histogram *histogram, double share)
+{
+    assert(histogram->count > 0 && share > 0);
+    double wanted = share * (double)histogram->count;
+    int bucket = 0;
+
+    while (bucket + 1 < REPLAY_BUCKETS && wanted > (double)histogram->buckets[bucket]) {
+        wanted -= (double)histogram->buckets[bucket++];
+    }
+    double most_us = ldexp(1, bucket), least_us = bucket > 0 ? most_us / 2 : 0;
+    return least_us + (most_us - least_us) * fmin(wanted / (double)histogram->buckets[bucket], 1);
 }

@@ -1,17 +1,39 @@
-/* Reads from a node's /metrics which tier answered its reads. */
+/* Reads from a node's /metrics which tier answered its reads, and how fast. Any thread. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_METRICS_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_METRICS_H
 
-#include <stdint.h>
+#include "tierbench/replay/options.h"
+
+#define REPLAY_TIERS   3
+#define REPLAY_BUCKETS 32
+
+extern const char *const replay_tier_names[REPLAY_TIERS];
+
+/* The time that a node took to find values. Bucket i counts times above 2^(i-1) up to 2^i us. */
+struct replay_histogram {
+    uint64_t count;
+    uint64_t sum_us;
+    uint64_t buckets[REPLAY_BUCKETS];
+};
 
 struct replay_hits {
     uint64_t hot, warm, cold, misses; /* Reads since the node started */
     uint64_t flushed_bytes, demoted_bytes, compacted_bytes;
+    struct replay_histogram latencies[REPLAY_TIERS];
 };
 
-/* Asks the node at "host:port" and adds to *hits. Returns 0, or -1 without an answer. Blocks for at
- * most `timeout_ms` and the time to connect. */
-int replay_metrics_add(const char *address, unsigned timeout_ms, struct replay_hits *hits);
+/* Adds up the counters of the nodes in --http. Returns the number of nodes that answered. Blocks
+ * for each at most for --timeout and the time to connect. */
+size_t replay_metrics_ask(const struct replay_options *options, struct replay_hits *ret_hits);
+
+/* Adds what was counted between `before` and `after` to *sum. Returns false if a counter has
+ * fallen, as after a restart; *sum then has no meaning. */
+bool replay_hits_add(struct replay_hits *sum, const struct replay_hits *before,
+                     const struct replay_hits *after);
+
+/* Both need a count above 0. A quantile assumes that times are spread evenly within a bucket. */
+double replay_histogram_mean_us(const struct replay_histogram *histogram);
+double replay_histogram_quantile_us(const struct replay_histogram *histogram, double share);
 
 /* Reads the text of /metrics into *ret_hits. Missing figures become 0. */
 void replay_metrics_parse(const char *text, struct replay_hits *ret_hits);

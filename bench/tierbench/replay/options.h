@@ -2,6 +2,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_OPTIONS_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_OPTIONS_H
 
+#include "tierbench/base/statistics.h"
 #include "tierbench/load/source.h"
 #include "tierbench/replay/h2_client.h"
 
@@ -16,8 +17,15 @@
     X(count, load, "1", 0, 1, "1 writes all keys first; 0 expects them in the cluster.")           \
     X(real, warmup, "2", 0, 86400, "Seconds before the measurement.")                              \
     X(real, seconds, "10", 0.1, 86400, "Seconds of the measurement.")                              \
+    X(count, rounds, "1", 1, STATISTICS_ROUNDS_MAX,                                                \
+      "Measurements, with the seeds --seed, --seed + 1, ... Each loads and warms up anew.")        \
+    X(real, speed, "0", 0, 1e9,                                                                    \
+      "Follows the trace's clock this many times as fast; 0 is as fast as possible.")              \
+    X(real, interval, "1", 0.01, 86400, "Seconds between samples; doubles if there are too many.") \
     X(real, timeout, "10", 0.1, 3600, "Seconds without an answer until a connection is closed.")   \
-    X(text, format, "table", 0, 0, "Form of the report: table or json.")
+    X(text, format, "table", 0, 0, "Form of the report: table or json.")                           \
+    X(text, output, "", 0, 0, "File for the report instead of standard output.")                   \
+    X(text, report, "", 0, 0, "Also writes the report as one HTML page to this file.")
 
 enum replay_level { REPLAY_DEFAULT, REPLAY_CONSISTENT, REPLAY_STALE };
 

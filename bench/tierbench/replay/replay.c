@@ -1,8 +1,9 @@
-/* `tierbench replay`: writes all keys, warms up, measures, and reports. The threads that load end
- * before those that measure begin. The main thread only watches the time. */
+/* `tierbench replay`: in each round it writes all keys, warms up and measures. Then it reports. The
+ * threads that load end before those that measure begin. The main thread only watches the time. */
 #include "tierbench/replay/replay.h"
 
 #include "tierbench/base/clock.h"
+#include "tierbench/base/pace.h"
 #include "tierbench/replay/report.h"
 
 #include <inttypes.h>
@@ -72,14 +73,16 @@ static double seconds_since(uint64_t began_ns)
     return (double)(clock_now_ns() - began_ns) / NS_PER_SECOND;
 }
 
-static void load_cluster(struct replay *replay, struct replay_counts *counts, double *ret_seconds)
+static void load_cluster(struct replay *replay, struct replay_counts *counts, double *seconds)
 {
+    atomic_store(&replay->phase, REPLAY_LOAD);
+    atomic_store(&replay->load, 0);
     uint64_t began_ns = clock_now_ns();
     struct replay_worker **workers = start_workers(replay);
 
     watch_workers(replay, "loading", UINT64_MAX, replay->source->keys);
     join_workers(replay, workers, counts);
-    *ret_seconds = seconds_since(began_ns);
+    *seconds += seconds_since(began_ns);
 }
 
 static void measure_cluster(struct replay *replay, struct replay_counts *counts,
@@ -90,7 +93,7 @@ static void measure_cluster(struct replay *replay, struct replay_counts *counts,
     bool warms_up = requests == 0 && options->warmup > 0;
 
     atomic_store(&replay->phase, warms_up ? REPLAY_WARMUP : REPLAY_MEASURE);
-    uint64_t began_ns = clock_now_ns();
+    uint64_t began_ns = replay->began_ns;
     struct replay_worker **workers = start_workers(replay);
     if (warms_up) {
         watch_workers(replay, "warming up", began_ns + (uint64_t)(options->warmup * NS_PER_SECOND),
@@ -107,68 +110,114 @@ static void measure_cluster(struct replay *replay, struct replay_counts *counts,
     join_workers(replay, workers, counts);
 }
 
-/* Adds up the counters of all nodes that answer. Returns the number of those nodes. */
-static size_t ask_nodes(const struct replay_options *options, struct replay_hits *ret_hits)
+static void add_calls(struct replay_report *report, const struct replay_counts *counts,
+                      double seconds)
 {
-    size_t n = 0;
+    static const enum figure_id ids[REPLAY_CALLS][3] = {
+        {FIGURE_reads_per_second, FIGURE_read_p50_us, FIGURE_read_p99_us},
+        {FIGURE_writes_per_second, FIGURE_write_p50_us, FIGURE_write_p99_us}};
 
-    *ret_hits = (struct replay_hits){0};
-    for (size_t i = 0; i < options->n_addresses; i++) {
-        n += replay_metrics_add(options->addresses[i], (unsigned)(options->timeout * 1000),
-                                ret_hits) == 0;
+    for (size_t call = 0; call < REPLAY_CALLS; call++) {
+        const struct latency *latency = &counts->latencies[call];
+        figure_add(&report->figures[ids[call][0]], (double)latency->count / seconds);
+        if (latency->count > 0) {
+            figure_add(&report->figures[ids[call][1]], latency_quantile_us(latency, 0.5));
+            figure_add(&report->figures[ids[call][2]], latency_quantile_us(latency, 0.99));
+        }
     }
-    return n;
+    replay_counts_add(&report->counts, counts);
+    report->seconds += seconds;
 }
 
-static void subtract_hits(struct replay_hits *hits, const struct replay_hits *before)
+/* If a node has disappeared or restarted in any round, the differences have no meaning. */
+static void add_hits(struct replay_report *report, const struct replay_hits *before,
+                     const struct replay_hits *after, bool same_nodes)
 {
-    hits->hot -= before->hot;
-    hits->warm -= before->warm;
-    hits->cold -= before->cold;
-    hits->misses -= before->misses;
-    hits->flushed_bytes -= before->flushed_bytes;
-    hits->demoted_bytes -= before->demoted_bytes;
-    hits->compacted_bytes -= before->compacted_bytes;
+    static const enum figure_id ids[REPLAY_TIERS] = {FIGURE_share_hot, FIGURE_share_warm,
+                                                     FIGURE_share_cold};
+    const uint64_t hits[REPLAY_TIERS] = {after->hot - before->hot, after->warm - before->warm,
+                                         after->cold - before->cold};
+    uint64_t reads = hits[0] + hits[1] + hits[2];
+
+    if (!same_nodes) {
+        report->hits_unknown = "a node did not answer at the end";
+    } else if (!replay_hits_add(&report->hits, before, after)) {
+        report->hits_unknown = "a node restarted during the measurement";
+    }
+    for (size_t tier = 0; tier < REPLAY_TIERS; tier++) {
+        if (report->hits_unknown != NULL) {
+            report->figures[ids[tier]].n = 0;
+        } else if (reads > 0) {
+            figure_add(&report->figures[ids[tier]], (double)hits[tier] / (double)reads);
+        }
+    }
+}
+
+/* Adds a round to the report, unless the replay fails. */
+static void run_round(struct replay *replay, uint64_t round, struct replay_report *report)
+{
+    const struct replay_options *options = replay->options;
+    struct replay_counts counts = {0};
+    struct replay_hits before, after;
+    double seconds = 0;
+
+    replay->seed = options->source.seed + round;
+    if (options->load != 0) {
+        load_cluster(replay, &counts, &report->load_seconds);
+    }
+    if (atomic_load(&replay->failed)) {
+        return;
+    }
+    size_t n_nodes = replay_metrics_ask(options, &before);
+    source_rewind(replay->source);
+    atomic_store(&replay->completed, 0);
+    replay->began_ns = clock_now_ns();
+    if (round == 0 && (options->json || options->report[0] != '\0')) {
+        replay_series_start(&report->series, replay, &before, n_nodes);
+    }
+    measure_cluster(replay, &counts, &seconds);
+    double seconds_all = seconds_since(replay->began_ns);
+    replay_series_stop(&report->series);
+    if (atomic_load(&replay->failed)) {
+        return;
+    }
+    report->nodes_counted = n_nodes;
+    add_calls(report, &counts, seconds);
+    bool same_nodes = replay_metrics_ask(options, &after) == n_nodes && n_nodes > 0;
+    add_hits(report, &before, &after, same_nodes);
+    if (round == 0 && report->series.n > 0 && report->hits_unknown == NULL) {
+        replay_series_finish(&report->series, &after, seconds_all);
+    }
 }
 
 static int run_replay(const struct replay_options *options, struct source *source)
 {
     struct replay replay = {.options = options, .source = source};
-    struct replay_report report = {.options = options, .source = source};
-    struct replay_counts *counts = calloc(1, sizeof(*counts));
-    struct replay_hits before;
+    struct replay_report *report = calloc(1, sizeof(*report));
+    struct replay_hits hits;
     int result = 1;
 
-    if (counts == NULL) {
+    if (report == NULL) {
         replay_fail(&replay, "start", "out of memory");
         return 1;
     }
-    report.counts = counts;
-    report.nodes_counted = ask_nodes(options, &before);
-    if (report.nodes_counted == 0) {
+    report->options = options;
+    report->keys = source->keys;
+    source_describe(source, &options->source, report->load, sizeof(report->load));
+    if (replay_metrics_ask(options, &hits) == 0) {
         replay_fail(&replay, options->http, "no node answers GET /metrics over HTTP/2");
     }
-    if (options->load != 0 && !atomic_load(&replay.failed)) {
-        load_cluster(&replay, counts, &report.load_seconds);
-        report.nodes_counted = ask_nodes(options, &before);
-    }
-    if (!atomic_load(&replay.failed)) {
-        measure_cluster(&replay, counts, &report.seconds);
-    }
-    if (!atomic_load(&replay.failed)) {
-        /* If a node has disappeared or restarted in the meantime, the differences would have no
-         * meaning. */
-        if (ask_nodes(options, &report.hits) != report.nodes_counted || report.nodes_counted == 0) {
-            report.hits_unknown = "a node did not answer at the end";
-        } else if (report.hits.hot < before.hot) {
-            report.hits_unknown = "a node restarted during the measurement";
-        } else {
-            subtract_hits(&report.hits, &before);
+    for (uint64_t round = 0; round < options->rounds && !atomic_load(&replay.failed); round++) {
+        if (options->rounds > 1 && isatty(STDERR_FILENO) != 0) {
+            fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", round + 1, options->rounds);
         }
-        bool good = counts->wrong == 0 && counts->statuses[200] > 0;
-        result = replay_report(&report) == 0 && good ? 0 : 1;
+        run_round(&replay, round, report);
     }
-    free(counts);
+    if (!atomic_load(&replay.failed)) {
+        bool good = report->counts.wrong == 0 && report->counts.statuses[200] > 0;
+        result = replay_report(report) == 0 && good ? 0 : 1;
+    }
+    free(report);
     return result;
 }
 
@@ -182,11 +231,14 @@ int replay_main(int argc, char **argv)
     if (parsed != 0) {
         return parsed > 0 ? 0 : 2;
     }
+    if (replay_report_check(&options) != 0) {
+        return 1;
+    }
     if (source_open(&source, &options.source, error_text, sizeof(error_text)) != 0) {
         fprintf(stderr, "tierbench: %s\n", error_text);
         return 2;
     }
-    int result = run_replay(&options, &source);
+    int result = pace_check(options.speed, source.timed) == 0 ? run_replay(&options, &source) : 2;
     source_close(&source);
     return result;
 }

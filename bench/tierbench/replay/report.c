@@ -1,179 +1,185 @@
-/* See report.h. */
+/* See report.h. Chooses the reports, and prints the one for people. One thread. */
 #include "tierbench/replay/report.h"
 
+#include "tierbench/base/output.h"
+#include "tierbench/base/ranking.h"
+#include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
+#include "tierbench/page/page.h"
 
 #include <inttypes.h>
-#include <jansson.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #define MIB 1048576.0
 
 static const char *const names[REPLAY_CALLS] = {"read", "write"};
-static const double quantiles[] = {0.5, 0.9, 0.99, 0.999};
-static const char *const quantile_names[] = {"p50", "p90", "p99", "p99.9"};
-#define N_QUANTILES (sizeof(quantiles) / sizeof(quantiles[0]))
-
-static uint64_t count_errors(const struct replay_counts *counts)
-{
-    uint64_t n = counts->wrong;
-
-    for (size_t status = 0; status < REPLAY_STATUS_MAX; status++) {
-        if (status != 200) {
-            n += counts->statuses[status];
-        }
-    }
-    return n - counts->absent;
-}
+const double replay_quantiles[REPLAY_QUANTILES] = {0.5, 0.9, 0.99, 0.999};
+const char *const replay_quantile_names[REPLAY_QUANTILES] = {"p50", "p90", "p99", "p99.9"};
 
 static uint64_t count_answered(const struct replay_counts *counts)
 {
     return counts->latencies[REPLAY_READ].count + counts->latencies[REPLAY_WRITE].count;
 }
 
-static void table_hits(const struct replay_report *report)
+static void table_hits(const struct replay_report *report, FILE *out)
 {
     const struct replay_hits *hits = &report->hits;
     double reads = (double)(hits->hot + hits->warm + hits->cold);
 
     if (report->hits_unknown != NULL) {
-        printf("reads answered by, and moved there: unknown: %s\n", report->hits_unknown);
+        fprintf(out, "reads answered by, and moved there: unknown: %s\n", report->hits_unknown);
         return;
     }
-    printf("reads answered by, on the %zu nodes named: hot %.2f %%, warm %.2f %%, cold %.2f %%\n",
-           report->nodes_counted, reads > 0 ? 100 * (double)hits->hot / reads : 0,
-           reads > 0 ? 100 * (double)hits->warm / reads : 0,
-           reads > 0 ? 100 * (double)hits->cold / reads : 0);
-    printf("moved there: flushed %.1f MiB, demoted %.1f MiB, compacted %.1f MiB\n",
-           (double)hits->flushed_bytes / MIB, (double)hits->demoted_bytes / MIB,
-           (double)hits->compacted_bytes / MIB);
+    fprintf(out,
+            "reads answered by, on the %zu nodes named: hot %.2f %%, warm %.2f %%, cold %.2f %%\n",
+            report->nodes_counted, reads > 0 ? 100 * (double)hits->hot / reads : 0,
+            reads > 0 ? 100 * (double)hits->warm / reads : 0,
+            reads > 0 ? 100 * (double)hits->cold / reads : 0);
+    fprintf(out, "moved there: flushed %.1f MiB, demoted %.1f MiB, compacted %.1f MiB\n",
+            (double)hits->flushed_bytes / MIB, (double)hits->demoted_bytes / MIB,
+            (double)hits->compacted_bytes / MIB);
+    for (size_t tier = 0; tier < REPLAY_TIERS; tier++) {
+        const struct replay_histogram *histogram = &hits->latencies[tier];
+        if (histogram->count > 0) {
+            fprintf(out, "time to find a value there, %s: mean %.1f us, p50 %.1f us, p99 %.1f us\n",
+                    replay_tier_names[tier], replay_histogram_mean_us(histogram),
+                    replay_histogram_quantile_us(histogram, 0.5),
+                    replay_histogram_quantile_us(histogram, 0.99));
+        }
+    }
 }
 
-static void print_table(const struct replay_report *report)
+static void table_calls(const struct replay_report *report, FILE *out)
 {
-    const struct replay_counts *counts = report->counts;
+    const struct replay_counts *counts = &report->counts;
 
     if (report->load_seconds > 0) {
-        printf("loaded in %.1f s, %.0f keys per second\n", report->load_seconds,
-               (double)report->source->keys / report->load_seconds);
+        fprintf(out, "loaded in %.1f s, %.0f keys per second\n", report->load_seconds,
+                (double)(report->keys * report->options->rounds) / report->load_seconds);
     }
-    printf("\n%-6s %12s %12s", "calls", "answered", "per second");
-    for (size_t i = 0; i < N_QUANTILES; i++) {
-        printf(" %7s us", quantile_names[i]);
+    fprintf(out, "\n%-6s %12s %12s", "calls", "answered", "per second");
+    for (size_t i = 0; i < REPLAY_QUANTILES; i++) {
+        fprintf(out, " %7s us", replay_quantile_names[i]);
     }
-    printf(" %10s\n", "max us");
+    fprintf(out, " %10s\n", "max us");
     for (size_t call = 0; call < REPLAY_CALLS; call++) {
         const struct latency *latency = &counts->latencies[call];
-        printf("%-6s %12" PRIu64 " %12.0f", names[call], latency->count,
-               (double)latency->count / report->seconds);
-        for (size_t i = 0; i < N_QUANTILES; i++) {
-            printf(" %10.1f", (double)latency_quantile_ns(latency, quantiles[i]) / 1000);
+        fprintf(out, "%-6s %12" PRIu64 " %12.0f", names[call], latency->count,
+                (double)latency->count / report->seconds);
+        for (size_t i = 0; i < REPLAY_QUANTILES; i++) {
+            fprintf(out, " %10.1f", latency_quantile_us(latency, replay_quantiles[i]));
         }
-        printf(" %10.1f\n", (double)latency->max_ns / 1000);
+        fprintf(out, " %10.1f\n", (double)latency->max_ns / 1000);
     }
-    printf("\nrequests per second: %.0f, with %" PRIu64 " redirects followed\n",
-           (double)count_answered(counts) / report->seconds, counts->redirects);
-    printf("errors: %" PRIu64, count_errors(counts));
+    fprintf(out, "\nrequests per second: %.0f, with %" PRIu64 " redirects followed\n",
+            (double)count_answered(counts) / report->seconds, counts->redirects);
+    fprintf(out, "errors: %" PRIu64, replay_counts_errors(counts));
     for (size_t status = 0; status < REPLAY_STATUS_MAX; status++) {
         uint64_t n = counts->statuses[status] - (status == 404 ? counts->absent : 0);
         if (status != 200 && n > 0 && status == 0) {
-            printf(", %" PRIu64 " without an answer", n);
+            fprintf(out, ", %" PRIu64 " without an answer", n);
         } else if (status != 200 && n > 0) {
-            printf(", %" PRIu64 " with %zu", n, status);
+            fprintf(out, ", %" PRIu64 " with %zu", n, status);
         }
     }
-    printf("%s\n", counts->wrong > 0 ? ", WRONG VALUES" : "");
-    table_hits(report);
+    fprintf(out, "%s\n", counts->wrong > 0 ? ", WRONG VALUES" : "");
+    table_hits(report, out);
 }
 
-/* Returns NULL if out of memory, like the functions below. */
-static json_t *json_of_latency(const struct latency *latency, double seconds)
+json_t *replay_report_findings(const struct replay_report *report)
 {
-    json_t *object = json_pack("{s:I, s:f}", "answered", (json_int_t)latency->count, "per_second",
-                               (double)latency->count / seconds);
+    const struct contender cluster = {"the cluster", report->figures};
+    uint64_t errors = replay_counts_errors(&report->counts);
+    json_t *findings = json_array();
 
-    for (size_t i = 0; object != NULL && i < N_QUANTILES; i++) {
-        char name[16];
-        snprintf(name, sizeof(name), "%s_us", quantile_names[i]);
-        if (json_object_set_new(
-                object, name,
-                json_real((double)latency_quantile_ns(latency, quantiles[i]) / 1000)) != 0) {
-            json_decref(object);
-            return NULL;
-        }
+    if (report->counts.wrong > 0) {
+        results_say(findings, "Reads that returned a wrong value: %" PRIu64 ".",
+                    report->counts.wrong);
     }
-    return object;
-}
-
-static json_t *json_of_statuses(const struct replay_counts *counts)
-{
-    json_t *object = json_object();
-
-    for (size_t status = 0; object != NULL && status < REPLAY_STATUS_MAX; status++) {
-        char name[16];
-        snprintf(name, sizeof(name), "%zu", status);
-        if (counts->statuses[status] > 0 &&
-            json_object_set_new(object, name, json_integer((json_int_t)counts->statuses[status])) !=
-                0) {
-            json_decref(object);
-            return NULL;
-        }
+    if (errors > 0) {
+        results_say(findings,
+                    "%" PRIu64 " of %" PRIu64
+                    " requests failed. Rates and latencies leave them out.",
+                    errors, errors + count_answered(&report->counts));
     }
-    return object;
+    ranking_tell(findings, &cluster, 1, report->options->rounds);
+    return findings;
 }
 
-/* The hits are null if they are not known. */
-static json_t *json_of_hits(const struct replay_report *report)
+json_t *replay_report_notes(const struct replay_report *report)
 {
-    const struct replay_hits *hits = &report->hits;
+    const struct replay_options *options = report->options;
+    json_t *notes = json_array();
 
+    if (options->rounds > 1) {
+        results_say(notes,
+                    "Figures are means of %" PRIu64 " rounds, and ranges are 95 %% confidence "
+                    "intervals. Each round finds the cluster as the round before left it.",
+                    options->rounds);
+    }
+    if (options->speed > 0) {
+        results_say(notes,
+                    "Requests followed the trace's clock at %g times its speed, which limits the "
+                    "rates. A latency counts from the planned time of its request.",
+                    options->speed);
+    }
     if (report->hits_unknown != NULL) {
-        return json_null();
+        results_say(notes, "The shares of the tiers are unknown: %s.", report->hits_unknown);
+    } else {
+        results_say(notes, "The figures of the tiers come from /metrics, and include the warm-up "
+                           "and other clients. Their times are measured inside the nodes, and "
+                           "their quantiles can be off by a factor of 2.");
     }
-    return json_pack("{s:I, s:I, s:I, s:I}", "hot", (json_int_t)hits->hot, "warm",
-                     (json_int_t)hits->warm, "cold", (json_int_t)hits->cold, "misses",
-                     (json_int_t)hits->misses);
+    return notes;
 }
 
-static int print_json(const struct replay_report *report, const char *text)
+static int write_table(const void *context, FILE *out)
 {
-    const struct replay_counts *counts = report->counts;
-    char *load = text_utf8(text);
-    json_t *root = json_pack(
-        "{s:s, s:s, s:f, s:f, s:o, s:o, s:o, s:I, s:I, s:I, s:I, s:o}", "load", load, "level",
-        report->options->level, "load_seconds", report->load_seconds, "seconds", report->seconds,
-        "read", json_of_latency(&counts->latencies[REPLAY_READ], report->seconds), "write",
-        json_of_latency(&counts->latencies[REPLAY_WRITE], report->seconds), "statuses",
-        json_of_statuses(counts), "errors", (json_int_t)count_errors(counts), "wrong",
-        (json_int_t)counts->wrong, "absent", (json_int_t)counts->absent, "redirects",
-        (json_int_t)counts->redirects, "hits", json_of_hits(report));
-    int error =
-        root != NULL ? json_dumpf(root, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(9)) : -1;
+    const struct replay_report *report = context;
+    const struct replay_options *options = report->options;
+    char load[sizeof(report->load)];
 
-    json_decref(root);
-    free(load);
-    putchar('\n');
-    return error;
+    text_format(load, sizeof(load), "%s", report->load);
+    text_make_printable(load);
+    fprintf(out, "%s; reads %s; %" PRIu64 " threads, %" PRIu64 " requests in flight each, %s\n",
+            load, options->level, options->threads, options->in_flight, options->http);
+    if (options->rounds > 1) {
+        fprintf(out, "all %" PRIu64 " rounds together:\n", options->rounds);
+    }
+    table_calls(report, out);
+    if (options->rounds > 1) {
+        fputs("\nmeans of the rounds, with 95 % intervals:\n", out);
+        figure_intervals_print(out, report->figures);
+    }
+    json_t *findings = replay_report_findings(report), *notes = replay_report_notes(report);
+    results_print_sentences(out, findings);
+    results_print_sentences(out, notes);
+    json_decref(findings);
+    json_decref(notes);
+    return 0;
+}
+
+int replay_report_check(const struct replay_options *options)
+{
+    if (output_check(options->output) != 0) {
+        return -1;
+    }
+    return options->report[0] != '\0' ? page_check(options->report) : 0;
 }
 
 int replay_report(const struct replay_report *report)
 {
-    char text[512];
-    int error = 0;
+    const struct replay_options *options = report->options;
+    json_t *results = replay_report_json(report);
 
-    source_describe(report->source, &report->options->source, text, sizeof(text));
-    if (report->options->json) {
-        error = print_json(report, text);
-    } else {
-        printf("%s; reads %s; %" PRIu64 " threads, %" PRIu64 " requests in flight each, %s\n", text,
-               report->options->level, report->options->threads, report->options->in_flight,
-               report->options->http);
-        print_table(report);
-    }
-    if (error != 0 || fflush(stdout) != 0 || ferror(stdout)) {
-        fputs("tierbench: the report could not be written\n", stderr);
+    if (results == NULL) {
+        fputs("tierbench: the report: out of memory\n", stderr);
         return -1;
     }
-    return 0;
+    int error = options->json ? output_write(options->output, output_json, results)
+                              : output_write(options->output, write_table, report);
+    if (options->report[0] != '\0' && page_write(results, options->report) != 0) {
+        error = -1;
+    }
+    json_decref(results);
+    return error;
 }

@@ -2,21 +2,38 @@
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 
-#include "tierbench/replay/metrics.h"
-#include "tierbench/replay/worker.h"
+#include "tierbench/base/figure.h"
+#include "tierbench/replay/series.h"
 
+/* Counts and durations are sums over all rounds. */
 struct replay_report {
     const struct replay_options *options;
-    const struct source *source;
-    const struct replay_counts *counts;
+    char load[512]; /* One line that describes it */
+    uint64_t keys;
+    struct replay_counts counts;
     double load_seconds; /* 0 if nothing was loaded */
     double seconds;
     struct replay_hits hits;  /* During the requests, for the nodes given by --http */
     const char *hits_unknown; /* Why they are not known, in a few words; NULL if they are */
     size_t nodes_counted;
+    struct figure_values figures[FIGURES_N];
+    struct replay_series series; /* Of the first round */
 };
 
-/* Prints the report to standard output. Returns 0, or -1 after a message on stderr. */
+/* Checks before the replay whether the files in the options can be written. Changes none of them.
+ * Returns 0, or -1 after a message on stderr. */
+int replay_report_check(const struct replay_options *options);
+
+/* Writes the reports that the options ask for. Returns 0, or -1 after a message on stderr. */
 int replay_report(const struct replay_report *report);
+
+/* The results as JSON, and two arrays of sentences in them. NULL if out of memory. */
+json_t *replay_report_json(const struct replay_report *report);
+json_t *replay_report_findings(const struct replay_report *report);
+json_t *replay_report_notes(const struct replay_report *report);
+
+#define REPLAY_QUANTILES 4
+extern const double replay_quantiles[REPLAY_QUANTILES];
+extern const char *const replay_quantile_names[REPLAY_QUANTILES];
 
 #endif

@@ -6,10 +6,14 @@
  *
  * If a connection breaks, or brings no answer during --timeout, its calls fail. The next call opens
  * it again. While loading, a call is repeated until the answer is 200.
+ *
+ * With --speed a request waits for its time, and its latency counts from then. So a slow cluster
+ * cannot hide its delays by holding back the next requests.
  */
 #include "tierbench/replay/worker.h"
 
 #include "tierbench/base/clock.h"
+#include "tierbench/base/pace.h"
 #include "tiers/tiers.h"
 
 #include <assert.h>
@@ -61,6 +65,10 @@ struct replay_worker {
     size_t leader; /* REPLAY_TARGETS_MAX if not known */
     bool loads;
     bool exhausted; /* No requests are left */
+    bool paced;     /* Requests follow the trace's clock */
+    bool holds;     /* `held` was taken from the source, and is not yet begun */
+    struct source_request held;
+    uint64_t due_ns; /* Of `held`; 0 if not paced */
     struct call *calls;
     struct call *free;
     struct call *again; /* While loading: calls to be repeated */
@@ -272,7 +280,7 @@ static void begin_call(struct call *call, uint64_t number, char op)
     call->op = op;
     call->redirects = 0;
     call->tries = 0;
-    call->began_ns = clock_now_ns();
+    call->began_ns = worker->paced ? worker->due_ns : clock_now_ns();
     call->request = (struct h2_request){.method = op == 'r'   ? "GET"
                                                   : op == 'd' ? "DELETE"
                                                               : "PUT",
@@ -304,11 +312,25 @@ static bool next_request(struct replay_worker *worker, struct source_request *re
     return ret_request->key < replay->source->keys;
 }
 
+/* Takes a request unless one is held. Returns whether its time has come. */
+static bool request_due(struct replay_worker *worker)
+{
+    const struct replay *replay = worker->replay;
+
+    if (!worker->holds) {
+        worker->holds = next_request(worker, &worker->held);
+        worker->exhausted = !worker->holds;
+        if (worker->holds && worker->paced) {
+            worker->due_ns =
+                pace_due_ns(replay->began_ns, worker->held.time_us, replay->options->speed);
+        }
+    }
+    return worker->holds && (!worker->paced || worker->due_ns <= clock_now_ns());
+}
+
 /* Begins as many calls as allowed. */
 static void begin_calls(struct replay_worker *worker)
 {
-    struct source_request request;
-
     if (worker->loads && clock_now_ns() < worker->rests_until_ns) {
         return;
     }
@@ -322,14 +344,11 @@ static void begin_calls(struct replay_worker *worker)
             return;
         }
     }
-    while (worker->free != NULL && !worker->exhausted) {
-        if (!next_request(worker, &request)) {
-            worker->exhausted = true;
-            return;
-        }
+    while (worker->free != NULL && !worker->exhausted && request_due(worker)) {
         struct call *call = worker->free;
         worker->free = call->next_free;
-        begin_call(call, request.key, request.op);
+        worker->holds = false;
+        begin_call(call, worker->held.key, worker->held.op);
         if (worker->n_under_way == 0) {
             return; /* It failed at once: no node can be reached */
         }
@@ -374,8 +393,10 @@ static void work_once(struct replay_worker *worker)
                                    .events = h2_client_events(target->client)};
     }
     /* If a call has already ended, a new one must follow at once: then poll() does not wait. */
-    bool idle = worker->free == NULL || worker->exhausted || worker->n_under_way == 0;
-    if (poll(fds, n, idle ? POLL_TIMEOUT_MS : 0) < 0 && errno != EINTR) {
+    bool idle =
+        worker->free == NULL || worker->exhausted || (worker->n_under_way == 0 && !worker->paced);
+    if (pace_poll(fds, n, idle ? UINT64_MAX : worker->due_ns, POLL_TIMEOUT_MS) < 0 &&
+        errno != EINTR) {
         replay_fail(worker->replay, "poll", strerror(errno));
     }
 }
@@ -384,6 +405,9 @@ static void *run_worker(void *argument)
 {
     struct replay_worker *worker = argument;
 
+    if (worker->paced) {
+        pace_begin();
+    }
     while (atomic_load_explicit(&worker->replay->phase, memory_order_relaxed) != REPLAY_STOP &&
            !(worker->exhausted && worker->n_under_way == 0 && worker->again == NULL)) {
         work_once(worker);
@@ -415,9 +439,10 @@ struct replay_worker *replay_worker_start(struct replay *replay, uint64_t number
     }
     worker->replay = replay;
     worker->loads = atomic_load(&replay->phase) == REPLAY_LOAD;
+    worker->paced = !worker->loads && options->speed > 0;
     worker->leader = REPLAY_TARGETS_MAX;
     worker->next_target = number;
-    source_cursor_init(&worker->cursor, options->source.seed + number * 7919);
+    source_cursor_init(&worker->cursor, replay->seed + number * 7919);
     for (size_t i = 0; i < options->n_addresses; i++) {
         (void)target_of(worker, options->addresses[i]);
     }
@@ -449,14 +474,6 @@ void replay_worker_join(struct replay_worker *worker, struct replay_counts *coun
         return;
     }
     pthread_join(worker->thread, NULL);
-    for (size_t i = 0; i < REPLAY_CALLS; i++) {
-        latency_merge(&counts->latencies[i], &worker->counts.latencies[i]);
-    }
-    for (size_t i = 0; i < REPLAY_STATUS_MAX; i++) {
-        counts->statuses[i] += worker->counts.statuses[i];
-    }
-    counts->redirects += worker->counts.redirects;
-    counts->absent += worker->counts.absent;
-    counts->wrong += worker->counts.wrong;
+    replay_counts_add(counts, &worker->counts);
     worker_free(worker);
 }

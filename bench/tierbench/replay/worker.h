@@ -2,33 +2,22 @@
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_WORKER_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_WORKER_H
 
-#include "tierbench/base/latency.h"
+#include "tierbench/replay/counts.h"
 #include "tierbench/replay/options.h"
 
 #include <stdatomic.h>
-
-#define REPLAY_STATUS_MAX 600
 
 enum replay_phase { REPLAY_LOAD, REPLAY_WARMUP, REPLAY_MEASURE, REPLAY_STOP };
 
 struct replay {
     const struct replay_options *options;
     struct source *source;
+    uint64_t seed;         /* Of this round */
+    uint64_t began_ns;     /* Of its requests; the start of the trace's clock */
     _Atomic uint64_t load; /* Next key to load */
     _Atomic int phase;
     _Atomic bool failed;        /* A message is on stderr */
     _Atomic uint64_t completed; /* Calls with any outcome, for the progress */
-};
-
-enum replay_call { REPLAY_READ, REPLAY_WRITE, REPLAY_CALLS };
-
-/* The outcome of the calls that ended during the measurement. */
-struct replay_counts {
-    struct latency latencies[REPLAY_CALLS]; /* Of calls with a good answer */
-    uint64_t statuses[REPLAY_STATUS_MAX];   /* Final answers by status; 0: no answer */
-    uint64_t redirects;
-    uint64_t absent; /* 404 where the trace deletes keys, which is no error */
-    uint64_t wrong;  /* Values that do not belong to their key */
 };
 
 struct replay_worker;

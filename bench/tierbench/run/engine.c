@@ -221,13 +221,14 @@ static void measure_engine(struct run *run, struct run_result *result, size_t sa
         run_fail(run, "start", tiers_strerror(TIERS_NO_MEMORY));
         return;
     }
-    atomic_store(&run->source->taken, 0);
+    source_rewind(run->source);
     /* If the number of requests is fixed, all of them are measured. */
     bool warms_up = run->source->requests_max == 0 && options->warmup > 0;
     if (!warms_up) {
         atomic_store(&run->phase, RUN_MEASURE);
     }
     uint64_t first_ns = clock_now_ns(), began_ns = first_ns;
+    run->began_ns = first_ns;
     result->sample_interval = options->interval;
     take_sample(run, first_ns, result, samples_max);
     result->before = result->samples[0].stats;
@@ -251,7 +252,7 @@ static void measure_engine(struct run *run, struct run_result *result, size_t sa
         atomic_store(&run->phase, RUN_STOP);
     }
     for (uint64_t i = 0; i < options->threads; i++) {
-        run_worker_join(workers[i], result->latencies, &result->absent);
+        run_worker_join(workers[i], result);
     }
     result->seconds = (double)(clock_now_ns() - began_ns) / NS_PER_SECOND;
     tiers_stats(run->tiers, &result->after);
@@ -316,7 +317,7 @@ static int open_engine(struct run *run, const char *policy, const char *warm_dir
     return error;
 }
 
-void run_engine(const struct run_options *options, struct source *source, const char *policy,
+bool run_engine(const struct run_options *options, struct source *source, const char *policy,
                 const char *warm_dir, const char *cold_dir, struct run_result *result,
                 size_t samples_max)
 {
@@ -332,7 +333,7 @@ void run_engine(const struct run_options *options, struct source *source, const 
     run.value = malloc(source_value_bytes_max(source));
     if (run.value == NULL) {
         run_fail(&run, policy, tiers_strerror(TIERS_NO_MEMORY));
-        return;
+        return false;
     }
     if (open_engine(&run, policy, warm_dir, cold_dir) == 0) {
         use_engine(&run, result, samples_max, &at_start);
@@ -341,14 +342,6 @@ void run_engine(const struct run_options *options, struct source *source, const 
             run_fail(&run, "closing", tiers_strerror(error));
         }
     }
-    result->complete = !atomic_load(&run.failed);
     free(run.value);
-}
-
-void run_result_reads(const struct run_result *result, struct latency *ret_latency)
-{
-    *ret_latency = (struct latency){0};
-    for (size_t i = 0; i < RUN_CALLS_READ; i++) {
-        latency_merge(ret_latency, &result->latencies[i]);
-    }
+    return !atomic_load(&run.failed);
 }

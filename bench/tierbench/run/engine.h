@@ -15,6 +15,7 @@ struct run {
     struct tiers *tiers;
     _Atomic int phase;
     _Atomic bool failed;
+    uint64_t began_ns; /* Of the requests; the start of the trace's clock */
 
     pthread_mutex_t lock; /* Its holder is the engine's applier */
     pthread_cond_t ready; /* The engine accepts writes again */
@@ -26,9 +27,9 @@ struct run {
 };
 
 /* Runs `policy` in two empty folders and fills in the result, which has room for `samples_max`
- * samples. After an error, a message is on stderr and the result is not complete. If stderr is a
- * terminal, it also shows the progress. */
-void run_engine(const struct run_options *options, struct source *source, const char *policy,
+ * samples. Returns false after a message on stderr. If stderr is a terminal, it also shows the
+ * progress. */
+bool run_engine(const struct run_options *options, struct source *source, const char *policy,
                 const char *warm_dir, const char *cold_dir, struct run_result *result,
                 size_t samples_max);
 

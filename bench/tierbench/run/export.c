@@ -1,14 +1,12 @@
 /* Reports of `tierbench run` for programs: CSV and JSON. Columns and members have the same names.
- * Durations are in microseconds, sizes in bytes. */
+ * Durations are in microseconds, sizes in bytes. A figure is the mean of the rounds, but the
+ * latencies of a kind of call are those of all rounds together. */
 #include "tierbench/run/report.h"
 
-#include "tierbench/base/text.h"
+#include "tierbench/base/results.h"
+#include "tierbench/run/splits.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <jansson.h>
-#include <stdlib.h>
-#include <string.h>
 
 /* X(name, value): the summary of a result, without its latencies. */
 #define SUMMARY(X)                                                                                 \
@@ -35,8 +33,8 @@
       run_write_amplification(result->loading.disk_bytes, result->loading.put_bytes))              \
     X(memory_bytes, (double)result->memory_bytes)                                                  \
     X(mapped_bytes, (double)result->mapped_bytes)                                                  \
-    X(cost, cost.tiered)                                                                           \
-    X(cost_in_memory, cost.memory)
+    X(cost, cost->tiered)                                                                          \
+    X(cost_in_memory, cost->memory)
 
 /* The same for an interval. */
 #define SERIES(X)                                                                                  \
@@ -55,12 +53,46 @@
     X(warm_bytes, (double)rates.warm_bytes)                                                        \
     X(cold_bytes, (double)rates.cold_bytes)
 
+/* The figures that have columns for their intervals. */
+static const enum figure_id interval_columns[] = {
+    FIGURE_reads_per_second, FIGURE_writes_per_second,   FIGURE_share_hot,   FIGURE_share_warm,
+    FIGURE_share_cold,       FIGURE_read_mean_us,        FIGURE_read_p50_us, FIGURE_read_p99_us,
+    FIGURE_write_p99_us,     FIGURE_write_amplification, FIGURE_cost};
+
+#define N_INTERVAL_COLUMNS (sizeof(interval_columns) / sizeof(interval_columns[0]))
+
+struct summary {
+#define X(name, value) double name;
+    SUMMARY(X)
+#undef X
+};
+
+static struct summary summarize(const struct run_outcome *outcome)
+{
+    struct summary summary = {0};
+
+    for (size_t i = 0; i < outcome->n_rounds; i++) {
+        const struct run_result *result = outcome->rounds[i];
+        const struct run_cost *cost = &outcome->costs[i];
+#define X(name, value) summary.name += (value) / (double)outcome->n_rounds;
+        SUMMARY(X)
+#undef X
+    }
+    return summary;
+}
+
+/* Rounded up, so that only a kind of call that never happened has none. */
+static uint64_t calls_per_round(const struct run_outcome *outcome, size_t call)
+{
+    return (outcome->latencies[call].count + outcome->n_rounds - 1) / outcome->n_rounds;
+}
+
 static const char *written_by(const struct run_result *result)
 {
     return result->written_by_kernel ? "proc+engine" : "engine";
 }
 
-int run_report_csv(const struct run_report *report, FILE *out)
+static void csv_head(FILE *out)
 {
     fputs("policy,written_by", out);
 #define X(name, value) fputs("," #name, out);
@@ -72,37 +104,69 @@ int run_report_csv(const struct run_report *report, FILE *out)
             fprintf(out, ",%s_%s_us", run_call_names[call], run_quantile_names[i]);
         }
     }
+    fputs(",rounds", out);
+    for (size_t i = 0; i < N_INTERVAL_COLUMNS; i++) {
+        const char *name = figures[interval_columns[i]].name;
+        fprintf(out, ",%s_mean,%s_low,%s_high", name, name, name);
+    }
+    for (size_t call = 0; call < RUN_CALLS; call++) {
+        fprintf(out, ",%s_mean_us", run_call_names[call]);
+    }
     fputc('\n', out);
-    for (size_t r = 0; r < report->n_results; r++) {
-        const struct run_result *result = report->results[r];
-        struct run_cost cost;
-        run_cost(report->options, report->source, result, &cost);
-        fprintf(out, "%s,%s", result->policy, written_by(result));
-#define X(name, value) fprintf(out, ",%.10g", value);
-        SUMMARY(X)
+}
+
+static void csv_line(const struct run_outcome *outcome, FILE *out)
+{
+    struct summary summary = summarize(outcome);
+
+    fprintf(out, "%s,%s", outcome->rounds[0]->policy, written_by(outcome->rounds[0]));
+#define X(name, value) fprintf(out, ",%.10g", summary.name);
+    SUMMARY(X)
 #undef X
-        for (size_t call = 0; call < RUN_CALLS; call++) {
-            const struct latency *latency = &result->latencies[call];
-            fprintf(out, ",%" PRIu64, latency->count);
-            for (size_t i = 0; i < RUN_QUANTILES; i++) {
-                fprintf(out, ",%.3f",
-                        (double)latency_quantile_ns(latency, run_quantiles[i]) / 1000);
-            }
+    for (size_t call = 0; call < RUN_CALLS; call++) {
+        fprintf(out, ",%" PRIu64, calls_per_round(outcome, call));
+        for (size_t i = 0; i < RUN_QUANTILES; i++) {
+            fprintf(out, ",%.3f", latency_quantile_us(&outcome->latencies[call], run_quantiles[i]));
         }
-        fputc('\n', out);
+    }
+    fprintf(out, ",%zu", outcome->n_rounds);
+    for (size_t i = 0; i < N_INTERVAL_COLUMNS; i++) {
+        enum figure_id id = interval_columns[i];
+        if (outcome->figures[id].n == 0) {
+            fputs(",,,", out);
+            continue;
+        }
+        struct interval interval = figure_interval(id, &outcome->figures[id]);
+        fprintf(out, ",%.10g,%.10g,%.10g", interval.mean, interval.low, interval.high);
+    }
+    for (size_t call = 0; call < RUN_CALLS; call++) {
+        fprintf(out, ",%.3f", latency_mean_us(&outcome->latencies[call]));
+    }
+    fputc('\n', out);
+}
+
+int run_report_csv(const void *context, FILE *out)
+{
+    const struct run_report *report = context;
+
+    csv_head(out);
+    for (size_t i = 0; i < report->n_outcomes; i++) {
+        csv_line(report->outcomes[i], out);
     }
     return 0;
 }
 
-int run_report_series(const struct run_report *report, FILE *out)
+int run_report_series(const void *context, FILE *out)
 {
+    const struct run_report *report = context;
+
     fputs("policy", out);
 #define X(name, value) fputs("," #name, out);
     SERIES(X)
 #undef X
     fputc('\n', out);
-    for (size_t r = 0; r < report->n_results; r++) {
-        const struct run_result *result = report->results[r];
+    for (size_t r = 0; r < report->n_outcomes; r++) {
+        const struct run_result *result = report->outcomes[r]->rounds[0];
         for (size_t i = 1; i < result->n_samples; i++) {
             struct run_rates rates;
             run_series_rates(&result->samples[i - 1], &result->samples[i], &rates);
@@ -117,21 +181,20 @@ int run_report_series(const struct run_report *report, FILE *out)
 }
 
 /* Returns NULL if out of memory, like all functions below. */
-static json_t *json_of_latency(const struct latency *latency)
+static json_t *json_of_latency(const struct run_outcome *outcome, size_t call)
 {
-    json_t *object = json_pack("{s:I}", "calls", (json_int_t)latency->count);
+    const struct latency *latency = &outcome->latencies[call];
+    json_t *object = json_pack("{s:I}", "calls", (json_int_t)calls_per_round(outcome, call));
+    int error = 0;
 
-    for (size_t i = 0; object != NULL && i < RUN_QUANTILES; i++) {
+    for (size_t i = 0; i < RUN_QUANTILES; i++) {
         char name[16];
         snprintf(name, sizeof(name), "%s_us", run_quantile_names[i]);
-        if (json_object_set_new(
-                object, name,
-                json_real((double)latency_quantile_ns(latency, run_quantiles[i]) / 1000)) != 0) {
-            json_decref(object);
-            return NULL;
-        }
+        error |= json_object_set_new(object, name,
+                                     json_real(latency_quantile_us(latency, run_quantiles[i])));
     }
-    return object;
+    error |= json_object_set_new(object, "mean_us", json_real(latency_mean_us(latency)));
+    return results_unless(error, object);
 }
 
 static json_t *json_of_series(const struct run_result *result)
@@ -155,62 +218,93 @@ static json_t *json_of_series(const struct run_result *result)
     return array;
 }
 
-static json_t *json_of_result(const struct run_report *report, const struct run_result *result)
+static json_t *json_of_curve(const struct tiers_cost_curve *curve)
 {
-    json_t *object =
-        json_pack("{s:s, s:s}", "policy", result->policy, "written_by", written_by(result));
-    struct run_cost cost;
+    json_t *array = json_array();
     int error = 0;
 
-    run_cost(report->options, report->source, result, &cost);
-#define X(name, value) error |= json_object_set_new(object, #name, json_real(value));
+    for (size_t i = 0; i < curve->n; i++) {
+        error |=
+            json_array_append_new(array, json_pack("{s:f, s:f}", "bytes", curve->points[i].bytes,
+                                                   "miss_ratio", 1 - curve->points[i].share));
+    }
+    return results_unless(error, array);
+}
+
+static json_t *json_of_split(const struct tiers_cost_split *split)
+{
+    return json_pack("{s:f, s:f, s:f, s:f, s:f, s:f, s:f, s:f}", "hot_bytes", split->hot_bytes,
+                     "warm_bytes", split->warm_bytes, "cold_bytes", split->cold_bytes, "cost",
+                     split->cost, "latency_us", split->latency_us, "share_hot", split->share_hot,
+                     "share_warm", split->share_warm, "share_cold", split->share_cold);
+}
+
+static json_t *json_of_splits(const struct run_splits *splits)
+{
+    json_t *frontier = json_array();
+    int error = 0;
+
+    for (size_t i = 0; i < splits->n_frontier; i++) {
+        error |= json_array_append_new(frontier, json_of_split(&splits->frontier[i]));
+    }
+    return json_pack("{s:o, s:o, s:o, s:f, s:b, s:f}", "frontier", results_unless(error, frontier),
+                     "measured", json_of_split(&splits->measured), "cheapest",
+                     json_of_split(&splits->cheapest), "target_us", splits->target_us, "feasible",
+                     (int)splits->cheapest.feasible, "memory_cost", splits->memory_cost);
+}
+
+static json_t *json_of_outcome(const struct run_report *report, const struct run_outcome *outcome)
+{
+    const struct run_result *first = outcome->rounds[0];
+    json_t *object =
+        json_pack("{s:s, s:s}", "policy", first->policy, "written_by", written_by(first));
+    struct summary summary = summarize(outcome);
+    struct run_splits splits;
+    int error = 0;
+
+#define X(name, value) error |= json_object_set_new(object, #name, json_real(summary.name));
     SUMMARY(X)
 #undef X
     for (size_t call = 0; call < RUN_CALLS; call++) {
-        error |= json_object_set_new(object, run_call_names[call],
-                                     json_of_latency(&result->latencies[call]));
+        error |= json_object_set_new(object, run_call_names[call], json_of_latency(outcome, call));
     }
-    error |= json_object_set_new(object, "series", json_of_series(result));
-    if (error != 0) {
-        json_decref(object);
-        return NULL;
+    error |= json_object_set_new(object, "series", json_of_series(first));
+    error |= json_object_set_new(object, "intervals", figure_intervals_json(outcome->figures));
+    if (first->modelled) {
+        error |= json_object_set_new(object, "curve", json_of_curve(&first->model.hot_curve));
     }
-    return object;
+    run_splits(report->options, outcome, &splits);
+    error |= splits.unknown != NULL
+                 ? json_object_set_new(object, "splits_unknown", json_string(splits.unknown))
+                 : json_object_set_new(object, "splits", json_of_splits(&splits));
+    return results_unless(error, object);
 }
 
-int run_report_json(const struct run_report *report, FILE *out)
+json_t *run_report_json(const struct run_report *report)
 {
-    char text[512], *load, *cold;
-    json_t *policies = json_array(), *root = NULL;
-    int error = -1;
+    const struct run_options *options = report->options;
+    const struct tiers_cost_tiers *prices = &options->prices_each;
+    json_t *policies = json_array();
+    char cold[512];
+    int error = 0;
 
-    source_describe(report->source, &report->options->source, text, sizeof(text));
-    load = text_utf8(text);
-    run_report_cold(report, text, sizeof(text));
-    cold = text_utf8(text);
-    for (size_t i = 0; i < report->n_results; i++) {
-        if (json_array_append_new(policies, json_of_result(report, report->results[i])) != 0) {
-            goto out;
-        }
+    run_report_cold(report, cold, sizeof(cold));
+    for (size_t i = 0; i < report->n_outcomes; i++) {
+        error |= json_array_append_new(policies, json_of_outcome(report, report->outcomes[i]));
     }
-    root = json_pack("{s:s, s:s, s:b, s:I, s:I, s:I, s:O}", "load", load, "cold", cold,
-                     "cold_modelled", (int)report->options->cold_modelled, "threads",
-                     (json_int_t)report->options->threads, "hot_bytes_max",
-                     (json_int_t)report->options->hot_bytes, "warm_bytes_aim",
-                     (json_int_t)report->options->warm_bytes, "policies", policies);
-    if (root == NULL || json_dumpf(root, out, JSON_INDENT(2) | JSON_REAL_PRECISION(9)) != 0) {
-        goto out;
+    json_t *root = json_pack(
+        "{s:o, s:o, s:b, s:I, s:I, s:I, s:o, s:{s:f, s:f, s:f}, s:f}", "load",
+        results_text(report->load), "cold", results_text(cold), "cold_modelled",
+        (int)options->cold_modelled, "threads", (json_int_t)options->threads, "hot_bytes_max",
+        (json_int_t)options->hot_bytes, "warm_bytes_aim", (json_int_t)options->warm_bytes,
+        "policies", results_unless(error, policies), "prices", "memory", prices->memory, "ssd",
+        prices->ssd, "hdd", prices->hdd, "speed", options->speed);
+    if (options->target_us > 0) {
+        error |= json_object_set_new(root, "target_us", json_real(options->target_us));
     }
-    fputc('\n', out);
-    error = 0;
-
-out:
-    json_decref(root);
-    json_decref(policies);
-    free(load);
-    free(cold);
-    if (error != 0 && errno == 0) {
-        errno = ENOMEM;
-    }
-    return error;
+    error |= json_object_set_new(
+        root, "about", results_about_rounds("run", options->source.seed, options->rounds));
+    error |= json_object_set_new(root, "findings", run_report_findings(report));
+    error |= json_object_set_new(root, "notes", run_report_notes(report, true));
+    return results_unless(error, root);
 }

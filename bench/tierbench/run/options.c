@@ -1,8 +1,9 @@
 /* Reads the command line of `tierbench run`. Each mistake is reported in one line on stderr. */
 #include "tierbench/run/options.h"
 
-#include "tiers/policy.h"
+#include "tierbench/plugin/plugin.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,32 +27,53 @@ static const struct option_table table = {
              "\n"
              "Measures the tier engine on this machine's disks: writes all keys, warms up, and\n"
              "measures reads and writes. The load follows Zipf's law or a trace; see\n"
-             "`tierbench simulate --help` for traces. Several policies run one after the\n"
-             "other, each with new data.\n",
+             "`tierbench simulate --help` for traces. In each round the policies run one\n"
+             "after the other, each with new data.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
 };
 
-static int split_policies(struct run_options *options)
+/* A library's policy goes by its own name. */
+static int add_policy(struct run_options *options, const char *word)
 {
-    for (const char *name = options->policy; *name != '\0';) {
-        size_t length = strcspn(name, ",");
-        if (length == 0 || length >= RUN_POLICY_BYTES_MAX) {
-            return options_refuse("policy", options->policy, "give names separated by commas");
+    const char *name = word;
+
+    if (plugin_is_path(word)) {
+        const struct policy_type *type = plugin_load(word);
+        if (type == NULL) {
+            return -1;
+        }
+        name = type->name;
+    } else if (policy_find(word) == NULL && strcmp(word, "auto") != 0) {
+        return options_refuse("policy", word, "no such policy");
+    }
+    snprintf(options->policies[options->n_policies++], RUN_POLICY_BYTES_MAX, "%.*s",
+             RUN_POLICY_BYTES_MAX - 1, name);
+    return 0;
+}
+
+static int split_policies(struct run_options *options, const char *list)
+{
+    if (list[0] == '\0') {
+        return options_refuse("policy", "", "give at least one");
+    }
+    for (const char *rest = list; *rest != '\0';) {
+        char word[PATH_MAX];
+        size_t length = strcspn(rest, ",");
+        if (length == 0 || length >= sizeof(word)) {
+            return options_refuse("policy", list, "give names separated by commas");
         }
         if (options->n_policies == RUN_POLICIES_MAX) {
-            return options_refuse("policy", options->policy, "too many");
+            return options_refuse("policy", list, "too many");
         }
-        char *slot = options->policies[options->n_policies];
-        memcpy(slot, name, length);
-        slot[length] = '\0';
-        if (policy_find(slot) == NULL && strcmp(slot, "auto") != 0) {
-            return options_refuse("policy", slot, "no such policy");
+        memcpy(word, rest, length);
+        word[length] = '\0';
+        if (add_policy(options, word) != 0) {
+            return -1;
         }
-        options->n_policies++;
-        name += length + (name[length] == ',');
+        rest += length + (rest[length] == ',');
     }
-    return options->n_policies > 0 ? 0 : options_refuse("policy", "", "give at least one");
+    return 0;
 }
 
 /* Reads "NAME=NUMBER" up to a comma. Returns the text after it, or NULL. */
@@ -108,7 +130,14 @@ static int derive_fields(struct run_options *options)
     if (!tiers_cost_tiers_parse(options->prices, &options->prices_each)) {
         return options_refuse("prices", options->prices, "give three numbers separated by commas");
     }
-    return split_policies(options) == 0 ? parse_model(options) : -1;
+    options->splits = options->format_kind == RUN_JSON || options->report[0] != '\0' ||
+                      (options->format_kind == RUN_TABLE && options->target_us > 0);
+    for (size_t i = 0; i < options->policy.n; i++) {
+        if (split_policies(options, options->policy.texts[i]) != 0) {
+            return -1;
+        }
+    }
+    return parse_model(options);
 }
 
 int run_options_parse(struct run_options *options, int argc, char **argv)

@@ -2,6 +2,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_OPTIONS_H
 #define TIERKV_BENCH_TIERBENCH_RUN_OPTIONS_H
 
+#include "tierbench/base/statistics.h"
 #include "tierbench/load/source.h"
 #include "tiers/cost.h"
 #include "tiers/testing.h"
@@ -14,7 +15,13 @@
 
 /* X(type, field, default, minimum, maximum, help), in addition to those in source.h. */
 #define RUN_OPTIONS(X)                                                                             \
-    X(text, policy, "lru", 0, 0, "Eviction policies of the hot tier, separated by commas.")        \
+    X(list, policy, "lru", 0, 0,                                                                   \
+      "Eviction policies of the hot tier, separated by commas. A path such as ./mine.so loads "    \
+      "your own.")                                                                                 \
+    X(count, rounds, "1", 1, STATISTICS_ROUNDS_MAX,                                                \
+      "Measurements of each policy, with the seeds --seed, --seed + 1, ...")                       \
+    X(real, speed, "0", 0, 1e9,                                                                    \
+      "Follows the trace's clock this many times as fast; 0 is as fast as possible.")              \
     X(count, threads, "1", 1, 256, "Threads that read and write.")                                 \
     X(count, depth, "16", 1, 1024, "Cold reads that each thread keeps in flight.")                 \
     X(real, warmup, "2", 0, 86400, "Seconds before the measurement.")                              \
@@ -34,6 +41,7 @@
       "Also finds the cheapest tier sizes for this mean read latency; 0 is off.")                  \
     X(text, format, "table", 0, 0, "Form of the report: table, csv or json.")                      \
     X(text, output, "", 0, 0, "File for the report instead of standard output.")                   \
+    X(text, report, "", 0, 0, "Also writes the report as one HTML page to this file.")             \
     X(text, series, "", 0, 0, "File for the samples, as CSV.")                                     \
     X(text, plot, "", 0, 0, "File for a chart of the samples, .svg or .png.")
 
@@ -49,6 +57,7 @@ struct run_options {
     size_t n_policies;
     enum run_format format_kind;
     struct tiers_cost_tiers prices_each;
+    bool splits; /* Some report shows the cost of other sizes of the tiers */
     bool cold_modelled;
     struct tiers_disk_model disk;
 };

@@ -2,14 +2,37 @@
 #include "tierbench/base/plot.h"
 #include "tierbench/run/report.h"
 
+#include <math.h>
+
+/* With few samples each gets a mark, since one alone makes no line. */
+#define MARKED_SAMPLES_MAX 20
+
+enum { COLUMN_HOT = 2, COLUMN_COLD };
+
 static void write_panel(const struct run_report *report, FILE *script, struct plot *plot,
                         const char *title, int column)
 {
-    fprintf(script, "set ylabel '%s'\nplot", title);
-    for (size_t r = 0; r < report->n_results; r++) {
-        fprintf(script, "%s $policy%zu using 1:%d with lines linewidth 2 title ", r == 0 ? "" : ",",
-                r, column);
-        plot_text(plot, report->results[r]->policy);
+    double least = 100, most = 0;
+
+    for (size_t r = 0; r < report->n_outcomes; r++) {
+        const struct run_result *result = report->outcomes[r]->rounds[0];
+        for (size_t i = 1; i < result->n_samples; i++) {
+            struct run_rates rates;
+            run_series_rates(&result->samples[i - 1], &result->samples[i], &rates);
+            double percent = 100 * (column == COLUMN_HOT ? rates.share_hot : rates.share_cold);
+            least = fmin(least, percent);
+            most = fmax(most, percent);
+        }
+    }
+    /* The margin keeps marks off the frame, and the range of equal values from being empty. */
+    double margin = fmax((most - least) / 20, 0.5);
+    fprintf(script, "set yrange [%g:%g]\nset ylabel '%s'\nplot", least - margin, most + margin,
+            title);
+    for (size_t r = 0; r < report->n_outcomes; r++) {
+        const struct run_result *result = report->outcomes[r]->rounds[0];
+        fprintf(script, "%s $policy%zu using 1:%d with %s linewidth 2 title ", r == 0 ? "" : ",", r,
+                column, result->n_samples <= MARKED_SAMPLES_MAX ? "linespoints" : "lines");
+        plot_text(plot, result->policy);
     }
     fputc('\n', script);
 }
@@ -17,30 +40,31 @@ static void write_panel(const struct run_report *report, FILE *script, struct pl
 int run_report_plot(const struct run_report *report, const char *path)
 {
     struct plot *plot = plot_open(path);
-    char text[512];
+    double seconds = 0;
 
     if (plot == NULL) {
         return -1;
     }
     FILE *script = plot_script(plot);
-    for (size_t r = 0; r < report->n_results; r++) {
-        const struct run_result *result = report->results[r];
+    for (size_t r = 0; r < report->n_outcomes; r++) {
+        const struct run_result *result = report->outcomes[r]->rounds[0];
         fprintf(script, "$policy%zu << END\n", r);
         for (size_t i = 1; i < result->n_samples; i++) {
             struct run_rates rates;
             run_series_rates(&result->samples[i - 1], &result->samples[i], &rates);
-            fprintf(script, "%.3f %.4f %.4f\n", rates.seconds, rates.share_hot * 100,
+            fprintf(script, "%.6f %.4f %.4f\n", rates.seconds, rates.share_hot * 100,
                     rates.share_cold * 100);
+            seconds = fmax(seconds, rates.seconds);
         }
         fputs("END\n", script);
     }
-    source_describe(report->source, &report->options->source, text, sizeof(text));
+    fprintf(script, "set xrange [0:%g]\n", seconds * 1.05);
     fputs("set multiplot layout 2,1 title ", script);
-    plot_text(plot, text);
+    plot_text(plot, report->load);
     fputs(" noenhanced\nset xlabel 'seconds'\nset grid\nset key outside right top noenhanced\n",
           script);
-    write_panel(report, script, plot, "% of reads answered by hot", 2);
-    write_panel(report, script, plot, "% of reads answered by cold", 3);
+    write_panel(report, script, plot, "% of reads answered by hot", COLUMN_HOT);
+    write_panel(report, script, plot, "% of reads answered by cold", COLUMN_COLD);
     fputs("unset multiplot\n", script);
     return plot_close(plot);
 }

@@ -1,15 +1,14 @@
 /* Reports of `tierbench run`: chooses them, and prints the one for people. One thread. */
 #include "tierbench/run/report.h"
 
+#include "tierbench/base/output.h"
 #include "tierbench/base/plot.h"
+#include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
+#include "tierbench/page/page.h"
+#include "tierbench/run/splits.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define MIB              1048576.0
 #define SERIES_LINES_MAX 20
@@ -36,7 +35,7 @@ void run_report_cold(const struct run_report *report, char *text, size_t text_si
     }
 }
 
-static void table_latencies(const struct run_result *result, FILE *out)
+static void table_latencies(const struct run_outcome *outcome, FILE *out)
 {
     fprintf(out, "%-6s %12s %12s", "calls", "number", "per second");
     for (size_t i = 0; i < RUN_QUANTILES; i++) {
@@ -44,11 +43,11 @@ static void table_latencies(const struct run_result *result, FILE *out)
     }
     fprintf(out, " %10s\n", "max us");
     for (size_t call = 0; call < RUN_CALLS; call++) {
-        const struct latency *latency = &result->latencies[call];
+        const struct latency *latency = &outcome->latencies[call];
         fprintf(out, "%-6s %12" PRIu64 " %12.0f", run_call_names[call], latency->count,
-                (double)latency->count / result->seconds);
+                (double)latency->count / outcome->seconds);
         for (size_t i = 0; i < RUN_QUANTILES; i++) {
-            fprintf(out, " %10.1f", (double)latency_quantile_ns(latency, run_quantiles[i]) / 1000);
+            fprintf(out, " %10.1f", latency_quantile_us(latency, run_quantiles[i]));
         }
         fprintf(out, " %10.1f\n", (double)latency->max_ns / 1000);
     }
@@ -112,45 +111,51 @@ static void table_moves(const struct run_result *result, FILE *out)
     }
 }
 
-static void table_cheapest(const struct run_report *report, const struct run_result *result,
+static void table_cheapest(const struct run_report *report, const struct run_outcome *outcome,
                            FILE *out)
 {
-    struct tiers_cost cost;
-    int error = run_cost_cheapest(report->options, report->source, result, &cost);
+    struct run_splits splits;
+    const struct tiers_cost_split *cheapest = &splits.cheapest;
 
-    if (error == TIERS_INVALID) {
-        fputs("cheapest: unknown, because some tier answered no read\n", out);
-        return;
-    }
-    if (error != 0) {
-        fprintf(out, "cheapest: %s\n", tiers_strerror(error));
+    run_splits(report->options, outcome, &splits);
+    if (splits.unknown != NULL) {
+        fprintf(out, "cheapest: unknown. %s\n", splits.unknown);
         return;
     }
     fprintf(out,
             "cheapest: hot %.1f MiB, warm %.1f MiB, cold %.1f MiB for %.4f a month; mean read "
             "%.1f us, %s the %g us asked for\n",
-            cost.cheapest.hot_bytes / MIB, cost.cheapest.warm_bytes / MIB,
-            cost.cheapest.cold_bytes / MIB, cost.cheapest.cost, cost.cheapest.latency_us,
-            cost.cheapest.feasible ? "within" : "MISSING", report->options->target_us);
+            cheapest->hot_bytes / MIB, cheapest->warm_bytes / MIB, cheapest->cold_bytes / MIB,
+            cheapest->cost, cheapest->latency_us, cheapest->feasible ? "within" : "MISSING",
+            splits.target_us);
 }
 
-static void table_policy(const struct run_report *report, const struct run_result *result,
+static void table_policy(const struct run_report *report, const struct run_outcome *outcome,
                          FILE *out)
 {
-    struct run_cost cost;
+    const struct run_result *first = outcome->rounds[0];
+    const struct run_cost *cost = &outcome->costs[0];
 
     fprintf(out,
-            "\n== %s: loaded in %.1f s, %.0f keys per second, all durable; measured for %.1f s\n",
-            result->policy, result->load_seconds,
-            (double)report->source->keys / result->load_seconds, result->seconds);
-    table_latencies(result, out);
-    table_series(result, out);
-    table_moves(result, out);
-    run_cost(report->options, report->source, result, &cost);
+            "\n== %s: loaded in %.1f s, %.0f keys per second, all durable; measured for %.1f s",
+            first->policy, first->load_seconds, (double)report->keys / first->load_seconds,
+            outcome->seconds);
+    if (outcome->n_rounds > 1) {
+        fprintf(out, " in %zu rounds", outcome->n_rounds);
+    }
+    fputc('\n', out);
+    table_latencies(outcome, out);
+    if (outcome->n_rounds > 1) {
+        fputs("\nmeans of the rounds, with 95 % intervals:\n", out);
+        figure_intervals_print(out, outcome->figures);
+        fputs("\nin the first round:", out);
+    }
+    table_series(first, out);
+    table_moves(first, out);
     fprintf(out, "cost:     %.4f a month; %.4f with all %.1f MiB in memory: %.1f times as much\n",
-            cost.tiered, cost.memory, cost.memory_bytes / MIB, cost.memory / cost.tiered);
+            cost->tiered, cost->memory, cost->memory_bytes / MIB, cost->memory / cost->tiered);
     if (report->options->target_us > 0) {
-        table_cheapest(report, result, out);
+        table_cheapest(report, outcome, out);
     }
 }
 
@@ -158,68 +163,46 @@ static void table_comparison(const struct run_report *report, FILE *out)
 {
     fprintf(out, "\n%-10s %10s %8s %8s %8s %10s %10s %10s %8s %9s\n", "policy", "reads/s", "hot %",
             "warm %", "cold %", "p50 us", "p99 us", "p99.9 us", "written", "cost");
-    for (size_t i = 0; i < report->n_results; i++) {
-        const struct run_result *result = report->results[i];
-        struct latency reads;
-        struct run_cost cost;
-        run_result_reads(result, &reads);
-        run_cost(report->options, report->source, result, &cost);
-        fprintf(out, "%-10s %10.0f", result->policy, (double)reads.count / result->seconds);
-        for (size_t call = 0; call < RUN_CALLS_READ; call++) {
-            fprintf(out, " %8.2f",
-                    reads.count > 0
-                        ? 100 * (double)result->latencies[call].count / (double)reads.count
-                        : 0);
-        }
-        fprintf(out, " %10.1f %10.1f %10.1f %8.2f %9.4f\n",
-                (double)latency_quantile_ns(&reads, 0.5) / 1000,
-                (double)latency_quantile_ns(&reads, 0.99) / 1000,
-                (double)latency_quantile_ns(&reads, 0.999) / 1000,
-                run_write_amplification(result->running.disk_bytes, result->running.put_bytes),
-                cost.tiered);
+    for (size_t i = 0; i < report->n_outcomes; i++) {
+        const struct run_outcome *outcome = report->outcomes[i];
+        fprintf(out, "%-10s %10.0f %8.2f %8.2f %8.2f %10.1f %10.1f %10.1f %8.2f %9.4f\n",
+                outcome->rounds[0]->policy, run_outcome_mean(outcome, FIGURE_reads_per_second),
+                100 * run_outcome_mean(outcome, FIGURE_share_hot),
+                100 * run_outcome_mean(outcome, FIGURE_share_warm),
+                100 * run_outcome_mean(outcome, FIGURE_share_cold),
+                latency_quantile_us(&outcome->reads, 0.5),
+                latency_quantile_us(&outcome->reads, 0.99),
+                latency_quantile_us(&outcome->reads, 0.999),
+                run_outcome_mean(outcome, FIGURE_write_amplification),
+                run_outcome_mean(outcome, FIGURE_cost));
     }
 }
 
-static int write_table(const struct run_report *report, FILE *out)
+static int write_table(const void *context, FILE *out)
 {
+    const struct run_report *report = context;
     char text[512];
 
-    source_describe(report->source, &report->options->source, text, sizeof(text));
+    text_format(text, sizeof(text), "%s", report->load);
+    text_make_printable(text);
     fprintf(out, "%s; %" PRIu64 " threads, hot %.1f MiB, warm %.1f MiB\n", text,
             report->options->threads, (double)report->options->hot_bytes / MIB,
             (double)report->options->warm_bytes / MIB);
     run_report_cold(report, text, sizeof(text));
+    text_make_printable(text);
     fprintf(out, "cold tier: %s\n", text);
-    for (size_t i = 0; i < report->n_results; i++) {
-        table_policy(report, report->results[i], out);
+    for (size_t i = 0; i < report->n_outcomes; i++) {
+        table_policy(report, report->outcomes[i], out);
     }
-    if (report->n_results > 1) {
+    if (report->n_outcomes > 1) {
         table_comparison(report, out);
     }
-    return 0;
-}
-
-/* Whether the file could be opened for writing. Leaves its content as it is. Does not open pipes
- * and devices, because the other end might notice. An empty path is fine. */
-static int check_file(const char *path)
-{
-    struct stat status;
-
-    if (path[0] == '\0' ||
-        (stat(path, &status) == 0 && !S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode))) {
-        return 0;
-    }
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (fd >= 0) {
-        (void)unlink(path);
-    } else if (errno == EEXIST) {
-        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    }
-    if (fd < 0) {
-        fprintf(stderr, "tierbench: %s: %s\n", path, strerror(errno));
-        return -1;
-    }
-    close(fd);
+    json_t *findings = run_report_findings(report);
+    json_t *notes = run_report_notes(report, report->options->target_us > 0);
+    results_print_sentences(out, findings);
+    results_print_sentences(out, notes);
+    json_decref(findings);
+    json_decref(notes);
     return 0;
 }
 
@@ -231,49 +214,36 @@ int run_report_check(const struct run_options *options)
         return -1;
     }
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        if (check_file(paths[i]) != 0) {
+        if (output_check(paths[i]) != 0) {
             return -1;
         }
     }
-    return 0;
-}
-
-/* Calls `write` with the file, or with standard output if the path is empty. */
-static int write_to(const struct run_report *report, const char *path,
-                    int (*write)(const struct run_report *report, FILE *out))
-{
-    int error = -1;
-
-    errno = 0;
-    FILE *out = path[0] == '\0' ? stdout : fopen(path, "we");
-    if (out != NULL) {
-        error = write(report, out);
-        if (fflush(out) != 0 || ferror(out)) {
-            error = -1;
-        }
-        if (out != stdout && fclose(out) != 0) {
-            error = -1;
-        }
-    }
-    if (error != 0) {
-        fprintf(stderr, "tierbench: %s: %s\n", path[0] == '\0' ? "standard output" : path,
-                strerror(errno));
-    }
-    return error;
+    return options->report[0] != '\0' ? page_check(options->report) : 0;
 }
 
 int run_report(const struct run_report *report)
 {
-    static int (*const writers[])(const struct run_report *report, FILE *out) = {
-        [RUN_TABLE] = write_table, [RUN_CSV] = run_report_csv, [RUN_JSON] = run_report_json};
     const struct run_options *options = report->options;
-    int error = write_to(report, options->output, writers[options->format_kind]);
+    bool json = options->format_kind == RUN_JSON, page = options->report[0] != '\0';
+    json_t *results = json || page ? run_report_json(report) : NULL;
 
-    if (options->series[0] != '\0' && write_to(report, options->series, run_report_series) != 0) {
+    if ((json || page) && results == NULL) {
+        fprintf(stderr, "tierbench: the report: %s\n", tiers_strerror(TIERS_NO_MEMORY));
+        return -1;
+    }
+    output_writer *write = options->format_kind == RUN_CSV ? run_report_csv : write_table;
+    int error = json ? output_write(options->output, output_json, results)
+                     : output_write(options->output, write, report);
+    if (page && page_write(results, options->report) != 0) {
+        error = -1;
+    }
+    if (options->series[0] != '\0' &&
+        output_write(options->series, run_report_series, report) != 0) {
         error = -1;
     }
     if (options->plot[0] != '\0' && run_report_plot(report, options->plot) != 0) {
         error = -1;
     }
+    json_decref(results);
     return error;
 }

@@ -1,4 +1,4 @@
-/* The measurements of one policy's run. The struct has no pointers, because one process writes it
+/* The measurements of one policy in one round. The struct has no pointers, because one process writes it
  * and another one reads it. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_RESULT_H
 #define TIERKV_BENCH_TIERBENCH_RUN_RESULT_H
@@ -31,12 +31,12 @@ struct run_result {
     bool written_by_kernel;           /* If not, disk_bytes lacks the pages of LMDB */
     uint64_t memory_bytes;            /* Growth since before the engine was opened */
     uint64_t mapped_bytes;
+    uint64_t late_ns; /* With --speed: the longest that a request began after its time */
+    bool modelled;    /* `model` has the sizes and curves of the load */
+    struct tiers_cost_input model;
     double sample_interval; /* Seconds; doubled whenever samples are thinned out */
     size_t n_samples;       /* The first at the start of the requests, the last at their end */
     struct run_sample samples[];
 };
-
-/* Merges the latencies of all reads. */
-void run_result_reads(const struct run_result *result, struct latency *ret_latency);
 
 #endif

@@ -1,6 +1,8 @@
-/* `tierbench run`: runs one policy after the other. Each has its own process and folders, so that
+/* `tierbench run`: in each round, runs one policy after the other. Each round begins with the next
+ * policy, so that none always has the same place. Each run has its own process and folders, so that
  * it finds no memory, pages or files of another one. Its results come back through shared memory.
- * If a run fails, its process prints the reason. The other runs go on, and the exit status is 1.
+ * If a run fails, the reason is printed and its policy is left out. The other policies go on, and
+ * the exit status is 1.
  *
  * While a policy runs, the main process holds back signals that ask for its end. It first kills the
  * child process and removes the folders. Then the signal has its default effect. The reports are
@@ -8,11 +10,13 @@
  */
 #include "tierbench/run/run.h"
 
+#include "tierbench/base/pace.h"
 #include "tierbench/run/engine.h"
 #include "tierbench/run/report.h"
 
 #include <errno.h>
 #include <ftw.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -23,6 +27,14 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+/* What the runs of all policies and rounds share. */
+struct rounds {
+    const struct run_options *options;
+    struct source *source;
+    struct run_result *result; /* Of the current run, in shared memory */
+    size_t samples_max;
+};
 
 static int remove_one(const char *path, const struct stat *status, int type, struct FTW *place)
 {
@@ -81,9 +93,11 @@ static void signals_waited_for(sigset_t *ret_set)
 
 /* Waits for the process that runs a policy. The signals are blocked. If one asks for the end, this
  * function kills the process and leaves the signal pending. */
-static void wait_for(pid_t child, const sigset_t *signals)
+static void wait_for(pid_t child, const char *policy, const sigset_t *signals)
 {
-    while (waitpid(child, NULL, WNOHANG) == 0) {
+    int status = 0;
+
+    while (waitpid(child, &status, WNOHANG) == 0) {
         int number = sigwaitinfo(signals, NULL);
         if (number < 0 || number == SIGCHLD) {
             continue;
@@ -93,6 +107,11 @@ static void wait_for(pid_t child, const sigset_t *signals)
         }
         raise(number);
         return;
+    }
+    if (WIFSIGNALED(status)) {
+        fprintf(stderr, "tierbench: the process of %s was ended by signal %d (%s)%s\n", policy,
+                WTERMSIG(status), strsignal(WTERMSIG(status)),
+                WTERMSIG(status) == SIGKILL ? "; the machine may be out of memory" : "");
     }
 }
 
@@ -106,14 +125,31 @@ static void child_begin(pid_t parent, const sigset_t *mask)
     sigprocmask(SIG_SETMASK, mask, NULL);
 }
 
-/* Runs one policy in its own process. Does not return if a signal asks for the end. */
-static void run_policy(const struct run_options *options, struct source *source, const char *policy,
-                       struct run_result *result, size_t samples_max)
+/* The work of a run's process. It also simulates the policy for the model, so that the code of a
+ * user's policy cannot take the other results with it. */
+static void child_run(const struct rounds *rounds, const char *policy, uint64_t round,
+                      const char *warm_dir, const char *cold_dir)
 {
+    struct run_options options = *rounds->options;
+    struct run_result *result = rounds->result;
+
+    options.source.seed += round;
+    bool complete = run_engine(&options, rounds->source, policy, warm_dir, cold_dir, result,
+                               rounds->samples_max);
+    if (complete && round == 0 && options.splits) {
+        result->modelled = run_cost_model(&options, rounds->source, policy, &result->model) == 0;
+    }
+    result->complete = complete;
+}
+
+/* Runs one policy in its own process. Does not return if a signal asks for the end. */
+static void run_policy(const struct rounds *rounds, const char *policy, uint64_t round)
+{
+    const struct run_options *options = rounds->options;
     char warm_dir[PATH_MAX], cold_dir[PATH_MAX];
     sigset_t signals, mask;
 
-    snprintf(result->policy, sizeof(result->policy), "%s", policy);
+    memset(rounds->result, 0, sizeof(*rounds->result));
     signals_waited_for(&signals);
     sigprocmask(SIG_BLOCK, &signals, &mask);
     if (make_folder(options->warm_dir, options->dir, warm_dir) != 0) {
@@ -123,14 +159,14 @@ static void run_policy(const struct run_options *options, struct source *source,
         pid_t parent = getpid(), child = fork();
         if (child == 0) {
             child_begin(parent, &mask);
-            run_engine(options, source, policy, warm_dir, cold_dir, result, samples_max);
-            _exit(result->complete ? 0 : 1);
+            child_run(rounds, policy, round, warm_dir, cold_dir);
+            _exit(rounds->result->complete ? 0 : 1);
         }
         if (child < 0) {
             fprintf(stderr, "tierbench: cannot start a process for %s: %s\n", policy,
                     strerror(errno));
         } else {
-            wait_for(child, &signals);
+            wait_for(child, policy, &signals);
         }
         remove_folder(cold_dir);
     }
@@ -140,38 +176,79 @@ out:
     sigprocmask(SIG_SETMASK, &mask, NULL);
 }
 
-/* Runs all policies and reports on the complete runs. */
+/* Runs each policy that has not failed so far. The outcome of one that fails becomes empty. */
+static void run_round(const struct rounds *rounds, uint64_t round, struct run_outcome *outcomes)
+{
+    const struct run_options *options = rounds->options;
+
+    for (size_t turn = 0; turn < options->n_policies; turn++) {
+        size_t i = (round + turn) % options->n_policies;
+        if (outcomes[i].n_rounds < round) {
+            continue;
+        }
+        run_policy(rounds, options->policies[i], round);
+        if (rounds->result->complete) {
+            struct run_cost cost;
+            run_cost(options, rounds->source, rounds->result, &cost);
+            if (run_outcome_add(&outcomes[i], rounds->result, &cost) == 0) {
+                continue;
+            }
+            fprintf(stderr, "tierbench: %s\n", tiers_strerror(TIERS_NO_MEMORY));
+        }
+        fprintf(stderr, "tierbench: the run of %s failed\n", options->policies[i]);
+        run_outcome_clear(&outcomes[i]);
+    }
+}
+
+/* Runs all rounds, and reports on the policies that completed them. Returns the exit status. */
+static int run_rounds(const struct rounds *rounds, struct run_outcome *outcomes)
+{
+    const struct run_options *options = rounds->options;
+    struct run_outcome *complete[RUN_POLICIES_MAX];
+    char load[512];
+    struct run_report report = {
+        .options = options, .load = load, .keys = rounds->source->keys, .outcomes = complete};
+
+    source_describe(rounds->source, &options->source, load, sizeof(load));
+    for (uint64_t round = 0; round < options->rounds; round++) {
+        if (options->rounds > 1 && isatty(STDERR_FILENO) != 0) {
+            fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", round + 1, options->rounds);
+        }
+        run_round(rounds, round, outcomes);
+    }
+    for (size_t i = 0; i < options->n_policies; i++) {
+        if (outcomes[i].n_rounds == options->rounds) {
+            complete[report.n_outcomes++] = &outcomes[i];
+        }
+    }
+    int error = report.n_outcomes > 0 ? run_report(&report) : -1;
+    return error == 0 && report.n_outcomes == options->n_policies ? 0 : 1;
+}
+
 static int run_all(const struct run_options *options, struct source *source)
 {
     /* An even number, so that samples stay one interval apart when every second one is removed. */
     size_t samples_max = RUN_SAMPLES_SPARE +
                          2 * (size_t)((options->warmup + options->seconds) / options->interval / 2);
     size_t result_bytes = sizeof(struct run_result) + samples_max * sizeof(struct run_sample);
-    struct run_result *results[RUN_POLICIES_MAX];
-    size_t n = 0;
+    struct run_outcome *outcomes = calloc(options->n_policies, sizeof(*outcomes));
+    void *shared =
+        mmap(NULL, result_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    int status = 1;
 
-    result_bytes += -result_bytes % _Alignof(struct run_result);
-    size_t whole_bytes = options->n_policies * result_bytes;
-    char *shared =
-        mmap(NULL, whole_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (shared == MAP_FAILED) {
+    if (outcomes == NULL || shared == MAP_FAILED) {
         fprintf(stderr, "tierbench: no memory for the results: %s\n", strerror(errno));
-        return 1;
+    } else {
+        status = run_rounds(&(struct rounds){options, source, shared, samples_max}, outcomes);
     }
-    for (size_t i = 0; i < options->n_policies; i++) {
-        results[n] = (struct run_result *)(void *)(shared + i * result_bytes);
-        run_policy(options, source, options->policies[i], results[n], samples_max);
-        if (results[n]->complete) {
-            n++;
-        } else {
-            fprintf(stderr, "tierbench: the run of %s failed\n", options->policies[i]);
-        }
+    for (size_t i = 0; outcomes != NULL && i < options->n_policies; i++) {
+        run_outcome_clear(&outcomes[i]);
     }
-    struct run_report report = {
-        .options = options, .source = source, .results = results, .n_results = n};
-    int error = n > 0 ? run_report(&report) : -1;
-    munmap(shared, whole_bytes);
-    return error == 0 && n == options->n_policies ? 0 : 1;
+    free(outcomes);
+    if (shared != MAP_FAILED) {
+        munmap(shared, result_bytes);
+    }
+    return status;
 }
 
 int run_main(int argc, char **argv)
@@ -195,7 +272,7 @@ int run_main(int argc, char **argv)
     if (options.cold_modelled) {
         tiers_cold_model_set(&options.disk);
     }
-    int result = run_all(&options, &source);
+    int result = pace_check(options.speed, source.timed) == 0 ? run_all(&options, &source) : 2;
     source_close(&source);
     return result;
 }

@@ -11,6 +11,7 @@
 #include "tierbench/run/worker.h"
 
 #include "tierbench/base/clock.h"
+#include "tierbench/base/pace.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -19,6 +20,7 @@
 
 #define COMPLETE_EVERY  8 /* Operations between two checks for completed reads */
 #define POLL_TIMEOUT_MS 100
+#define PACE_TIMEOUT_MS 10 /* A worker that waits notices the end of the run this late */
 
 struct slot {
     struct tiers_read read;
@@ -38,6 +40,7 @@ struct run_worker {
     struct slot *refused; /* Reads to be repeated */
     uint64_t under_way;
     uint64_t absent;
+    uint64_t late_ns; /* See struct run_result */
     struct latency latencies[RUN_CALLS];
 };
 
@@ -155,15 +158,42 @@ static bool goes_on(const struct run_worker *worker)
     return atomic_load_explicit(&worker->run->phase, memory_order_relaxed) != RUN_STOP;
 }
 
+/* Completes reads until the time of a request has come. Returns false if the run ends first. */
+static bool wait_for_time(struct run_worker *worker, uint64_t time_us)
+{
+    const struct run *run = worker->run;
+    uint64_t due_ns = pace_due_ns(run->began_ns, time_us, run->options->speed);
+    struct pollfd fd = {.fd = tiers_reader_fd(worker->reader), .events = POLLIN};
+
+    while (goes_on(worker)) {
+        uint64_t now_ns = clock_now_ns();
+        if (now_ns >= due_ns) {
+            worker->late_ns = now_ns - due_ns > worker->late_ns ? now_ns - due_ns : worker->late_ns;
+            return true;
+        }
+        if (pace_poll(&fd, 1, due_ns, PACE_TIMEOUT_MS) > 0) {
+            tiers_reader_complete(worker->reader);
+        }
+    }
+    return false;
+}
+
 static void *make_requests(void *argument)
 {
     struct run_worker *worker = argument;
     struct source_request request;
+    bool paced = worker->run->options->speed > 0;
 
+    if (paced) {
+        pace_begin();
+    }
     for (uint64_t i = 0;
          goes_on(worker) && source_next(worker->run->source, &worker->cursor, &request); i++) {
         while ((worker->free == NULL || worker->refused != NULL) && goes_on(worker)) {
             read_wait(worker);
+        }
+        if (paced && !wait_for_time(worker, request.time_us)) {
+            break;
         }
         if (request.op != 'r') {
             uint64_t began_ns = clock_now_ns();
@@ -232,15 +262,18 @@ struct run_worker *run_worker_start(struct run *run, uint64_t number)
     return NULL;
 }
 
-void run_worker_join(struct run_worker *worker, struct latency *latencies, uint64_t *absent)
+void run_worker_join(struct run_worker *worker, struct run_result *result)
 {
     if (worker == NULL) {
         return;
     }
     pthread_join(worker->thread, NULL);
     for (size_t call = 0; call < RUN_CALLS; call++) {
-        latency_merge(&latencies[call], &worker->latencies[call]);
+        latency_merge(&result->latencies[call], &worker->latencies[call]);
     }
-    *absent += worker->absent;
+    result->absent += worker->absent;
+    if (worker->late_ns > result->late_ns) {
+        result->late_ns = worker->late_ns;
+    }
     worker_free(worker);
 }

@@ -1,4 +1,5 @@
-/* A thread of `tierbench run` that reads and writes as fast as possible. */
+/* A thread of `tierbench run` that reads and writes as fast as possible, or by the trace's
+ * clock. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_WORKER_H
 #define TIERKV_BENCH_TIERBENCH_RUN_WORKER_H
 
@@ -9,8 +10,8 @@ struct run_worker;
 /* Starts a worker. Returns NULL after a call of run_fail(). */
 struct run_worker *run_worker_start(struct run *run, uint64_t number);
 
-/* Waits for the worker's end, which comes with RUN_STOP or after the last request. Adds its results
- * to `latencies` (RUN_CALLS of them) and *absent, and frees the worker. `worker` may be NULL. */
-void run_worker_join(struct run_worker *worker, struct latency *latencies, uint64_t *absent);
+/* Waits for the worker's end, which comes with RUN_STOP or after the last request. Adds its figures
+ * to the result, and frees the worker. `worker` may be NULL. */
+void run_worker_join(struct run_worker *worker, struct run_result *result);
 
 #endif

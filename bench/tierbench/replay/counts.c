@@ -1,0 +1,29 @@
+/* See counts.h. */
+#include "tierbench/replay/counts.h"
+
+#include <stddef.h>
+
+void replay_counts_add(struct replay_counts *sum, const struct replay_counts *counts)
+{
+    for (size_t i = 0; i < REPLAY_CALLS; i++) {
+        latency_merge(&sum->latencies[i], &counts->latencies[i]);
+    }
+    for (size_t i = 0; i < REPLAY_STATUS_MAX; i++) {
+        sum->statuses[i] += counts->statuses[i];
+    }
+    sum->redirects += counts->redirects;
+    sum->absent += counts->absent;
+    sum->wrong += counts->wrong;
+}
+
+uint64_t replay_counts_errors(const struct replay_counts *counts)
+{
+    uint64_t n = counts->wrong;
+
+    for (size_t status = 0; status < REPLAY_STATUS_MAX; status++) {
+        if (status != 200) {
+            n += counts->statuses[status];
+        }
+    }
+    return n - counts->absent;
+}

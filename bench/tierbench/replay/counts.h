@@ -1,0 +1,24 @@
+/* The outcome of the calls that ended during a measurement of `tierbench replay`. No I/O. */
+#ifndef TIERKV_BENCH_TIERBENCH_REPLAY_COUNTS_H
+#define TIERKV_BENCH_TIERBENCH_REPLAY_COUNTS_H
+
+#include "tierbench/base/latency.h"
+
+#define REPLAY_STATUS_MAX 600
+
+enum replay_call { REPLAY_READ, REPLAY_WRITE, REPLAY_CALLS };
+
+struct replay_counts {
+    struct latency latencies[REPLAY_CALLS]; /* Of calls with a good answer */
+    uint64_t statuses[REPLAY_STATUS_MAX];   /* Final answers by status; 0: no answer */
+    uint64_t redirects;
+    uint64_t absent; /* 404 where the trace deletes keys, which is no error */
+    uint64_t wrong;  /* Values that do not belong to their key */
+};
+
+void replay_counts_add(struct replay_counts *sum, const struct replay_counts *counts);
+
+/* Wrong values, missing answers, and unexpected statuses. */
+uint64_t replay_counts_errors(const struct replay_counts *counts);
+
+#endif

@@ -1,0 +1,142 @@
+/* The results of `tierbench replay` as JSON. A count is the mean of the rounds, rounded up so that
+ * no error disappears. Latencies are those of all rounds together. */
+#include "tierbench/base/results.h"
+#include "tierbench/replay/report.h"
+
+/* Returns NULL if out of memory, like the functions below. */
+static json_t *json_of_count(const struct replay_report *report, uint64_t count)
+{
+    uint64_t rounds = report->options->rounds;
+
+    return json_integer((json_int_t)((count + rounds - 1) / rounds));
+}
+
+static json_t *json_of_latency(const struct replay_report *report, enum replay_call call)
+{
+    const struct latency *latency = &report->counts.latencies[call];
+    enum figure_id rate = call == REPLAY_READ ? FIGURE_reads_per_second : FIGURE_writes_per_second;
+    json_t *object = json_pack("{s:o, s:f}", "answered", json_of_count(report, latency->count),
+                               "per_second", figure_interval(rate, &report->figures[rate]).mean);
+    int error = 0;
+
+    for (size_t i = 0; i < REPLAY_QUANTILES; i++) {
+        char name[16];
+        snprintf(name, sizeof(name), "%s_us", replay_quantile_names[i]);
+        error |= json_object_set_new(object, name,
+                                     json_real(latency_quantile_us(latency, replay_quantiles[i])));
+    }
+    error |= json_object_set_new(object, "mean_us", json_real(latency_mean_us(latency)));
+    return results_unless(error, object);
+}
+
+static json_t *json_of_statuses(const struct replay_report *report)
+{
+    json_t *object = json_object();
+    int error = 0;
+
+    for (size_t status = 0; status < REPLAY_STATUS_MAX; status++) {
+        char name[16];
+        snprintf(name, sizeof(name), "%zu", status);
+        if (report->counts.statuses[status] > 0) {
+            error |= json_object_set_new(object, name,
+                                         json_of_count(report, report->counts.statuses[status]));
+        }
+    }
+    return results_unless(error, object);
+}
+
+/* The hits are null if they are not known. */
+static json_t *json_of_hits(const struct replay_report *report)
+{
+    const struct replay_hits *hits = &report->hits;
+
+    if (report->hits_unknown != NULL) {
+        return json_null();
+    }
+    return json_pack("{s:o, s:o, s:o, s:o}", "hot", json_of_count(report, hits->hot), "warm",
+                     json_of_count(report, hits->warm), "cold", json_of_count(report, hits->cold),
+                     "misses", json_of_count(report, hits->misses));
+}
+
+static json_t *json_of_tier_latency(const struct replay_report *report)
+{
+    const uint64_t calls[REPLAY_TIERS] = {report->hits.hot, report->hits.warm, report->hits.cold};
+    json_t *object = json_object();
+    int error = 0;
+
+    for (size_t tier = 0; tier < REPLAY_TIERS && report->hits_unknown == NULL; tier++) {
+        const struct replay_histogram *histogram = &report->hits.latencies[tier];
+        if (histogram->count > 0) {
+            error |= json_object_set_new(
+                object, replay_tier_names[tier],
+                json_pack("{s:o, s:f, s:f, s:f}", "calls", json_of_count(report, calls[tier]),
+                          "mean_us", replay_histogram_mean_us(histogram), "p50_us",
+                          replay_histogram_quantile_us(histogram, 0.5), "p99_us",
+                          replay_histogram_quantile_us(histogram, 0.99)));
+        }
+    }
+    if (error == 0 && json_object_size(object) == 0) {
+        json_decref(object);
+        return json_null();
+    }
+    return results_unless(error, object);
+}
+
+static json_t *json_of_series(const struct replay_series *series)
+{
+    json_t *array = json_array();
+    int error = 0;
+
+    for (size_t i = 1; i < series->n; i++) {
+        const struct replay_sample *from = &series->samples[i - 1], *to = &series->samples[i];
+        double hot = (double)(to->hot - from->hot), warm = (double)(to->warm - from->warm);
+        double cold = (double)(to->cold - from->cold);
+        double reads = hot + warm + cold > 0 ? hot + warm + cold : 1;
+        error |= json_array_append_new(
+            array,
+            json_pack("{s:f, s:f, s:f, s:f, s:f}", "seconds", to->seconds, "requests_per_second",
+                      (double)(to->completed - from->completed) / (to->seconds - from->seconds),
+                      "share_hot", hot / reads, "share_warm", warm / reads, "share_cold",
+                      cold / reads));
+    }
+    return results_unless(error, array);
+}
+
+json_t *replay_report_json(const struct replay_report *report)
+{
+    const struct replay_options *options = report->options;
+    const struct replay_counts *counts = &report->counts;
+    const struct {
+        const char *name;
+        json_t *value;
+    } members[] = {
+        {"load", results_text(report->load)},
+        {"level", json_string(options->level)},
+        {"load_seconds", json_real(report->load_seconds / (double)options->rounds)},
+        {"seconds", json_real(report->seconds / (double)options->rounds)},
+        {"read", json_of_latency(report, REPLAY_READ)},
+        {"write", json_of_latency(report, REPLAY_WRITE)},
+        {"statuses", json_of_statuses(report)},
+        {"errors", json_of_count(report, replay_counts_errors(counts))},
+        {"wrong", json_of_count(report, counts->wrong)},
+        {"absent", json_of_count(report, counts->absent)},
+        {"redirects", json_of_count(report, counts->redirects)},
+        {"hits", json_of_hits(report)},
+        {"threads", json_integer((json_int_t)options->threads)},
+        {"in_flight", json_integer((json_int_t)options->in_flight)},
+        {"speed", json_real(options->speed)},
+        {"intervals", figure_intervals_json(report->figures)},
+        {"series", json_of_series(&report->series)},
+        {"tier_latency", json_of_tier_latency(report)},
+        {"about", results_about_rounds("replay", options->source.seed, options->rounds)},
+        {"findings", replay_report_findings(report)},
+        {"notes", replay_report_notes(report)},
+    };
+    json_t *root = json_object();
+    int error = 0;
+
+    for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+        error |= json_object_set_new(root, members[i].name, members[i].value);
+    }
+    return results_unless(error, root);
+}

@@ -1,0 +1,48 @@
+/* How the shares of the tiers change during a replay. A thread of its own asks the nodes, so that a
+ * slow answer cannot delay the end of the measurement. */
+#ifndef TIERKV_BENCH_TIERBENCH_REPLAY_SERIES_H
+#define TIERKV_BENCH_TIERBENCH_REPLAY_SERIES_H
+
+#include "tierbench/replay/metrics.h"
+#include "tierbench/replay/worker.h"
+
+#include <pthread.h>
+
+/* Even. When they are full, every second sample is removed and the interval doubles. */
+#define REPLAY_SAMPLES_MAX 1000
+
+struct replay_sample {
+    double seconds; /* Since the requests began, warm-up included */
+    uint64_t completed;
+    uint64_t hot, warm, cold;
+};
+
+/* Begin with all zeros. Read the samples only after replay_series_stop(). */
+struct replay_series {
+    struct replay_sample samples[REPLAY_SAMPLES_MAX];
+    size_t n;
+
+    /* For series.c only: */
+    struct replay *replay;
+    size_t n_nodes;
+    double interval;
+    pthread_t thread;
+    pthread_mutex_t lock;
+    pthread_cond_t stopped;
+    bool runs;
+};
+
+/* Begins with the counters from before the requests, which `n_nodes` nodes have told. A sample is
+ * left out if another number of nodes answers, or if a node has restarted. Calls replay_fail() if
+ * there can be no thread. */
+void replay_series_start(struct replay_series *series, struct replay *replay,
+                         const struct replay_hits *before, size_t n_nodes);
+
+/* Ends the thread, if there is one. */
+void replay_series_stop(struct replay_series *series);
+
+/* Adds the last sample, after replay_series_stop(). */
+void replay_series_finish(struct replay_series *series, const struct replay_hits *after,
+                          double seconds);
+
+#endif

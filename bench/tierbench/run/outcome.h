@@ -1,0 +1,30 @@
+/* All rounds of one policy, and the figures that follow from them. No I/O. */
+#ifndef TIERKV_BENCH_TIERBENCH_RUN_OUTCOME_H
+#define TIERKV_BENCH_TIERBENCH_RUN_OUTCOME_H
+
+#include "tierbench/base/figure.h"
+#include "tierbench/run/cost.h"
+
+/* Begin with all zeros. */
+struct run_outcome {
+    size_t n_rounds;
+    struct run_result *rounds[STATISTICS_ROUNDS_MAX]; /* Only the first keeps its samples */
+    struct run_cost costs[STATISTICS_ROUNDS_MAX];
+    struct figure_values figures[FIGURES_N];
+    /* Of all rounds together: */
+    struct latency latencies[RUN_CALLS];
+    struct latency reads;
+    double seconds;
+};
+
+/* Copies a complete result. Returns 0 or TIERS_NO_MEMORY. */
+int run_outcome_add(struct run_outcome *outcome, const struct run_result *result,
+                    const struct run_cost *cost);
+
+/* Frees the rounds. The outcome is then empty again. */
+void run_outcome_clear(struct run_outcome *outcome);
+
+/* The mean of a figure over the rounds; 0 if it was not measured. */
+double run_outcome_mean(const struct run_outcome *outcome, enum figure_id id);
+
+#endif
