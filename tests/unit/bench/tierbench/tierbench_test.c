@@ -32,6 +32,8 @@ static void help_fits_into_80_columns(void **state)
     assert_help_fits("simulate");
     assert_help_fits("run");
     assert_help_fits("replay");
+    assert_help_fits("compare");
+    assert_help_fits("report");
 }
 
 int main(void)
