@@ -1,7 +1,9 @@
-/* See cost.h. SAMPLES requests of the source give the two curves of the load. The curve of the
+/* See cost.h. A sample of the source's requests gives the two curves of the load. The curve of the
  * warm tier comes from the keys with the most reads per byte. The curve of the hot tier comes from
- * simulations of the policy with several capacities. The first request for a key would miss with
- * any capacity. An endless run has no such requests, so that they are left out. */
+ * simulations of the policy with several capacities.
+ *
+ * The first half of the sample fills the tiers, and only the second half counts. The sample cannot
+ * fill a tier that is larger than its keys, so that a curve goes straight to its end from there. */
 #include "tierbench/run/cost.h"
 
 #include "tierbench/simulate/simulator.h"
@@ -11,11 +13,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define GB_BYTES   1e9
-#define SAMPLES    1000000
-#define CAPACITIES 12
+#define GB_BYTES        1e9
+#define SAMPLES_MIN     100000
+#define SAMPLES_MAX     1000000
+#define SAMPLES_PER_KEY 20
+#define CAPACITIES      12
 
-_Static_assert(SAMPLES <= TRACE_MEMORY_REQUESTS, "A sample must lie in memory");
+_Static_assert(SAMPLES_MAX <= TRACE_MEMORY_REQUESTS, "A sample must lie in memory");
+_Static_assert(SAMPLES_MAX < 1u << (TIERS_COST_POINTS_MAX - 2),
+               "Each doubling of keys has a point");
 
 /* Overhead of a key and its value in memory: the rest of the record, its slot in the table, and the
  * node of the policy. */
@@ -40,7 +46,15 @@ void run_cost(const struct run_options *options, const struct source *source,
                        GB_BYTES;
 }
 
-/* Turns the next SAMPLES requests of the source into a trace. Its sizes are bytes of memory. */
+static uint64_t sample_length(const struct source *source)
+{
+    double wanted = fmax((double)source->keys * SAMPLES_PER_KEY,
+                         source->from_trace ? 2 * (double)source->trace.n_requests : 0);
+
+    return (uint64_t)fmin(fmax(wanted, SAMPLES_MIN), SAMPLES_MAX);
+}
+
+/* Turns the first requests of the source into a trace. Its sizes are bytes of memory. */
 static int sample_requests(struct source *source, uint64_t seed, struct trace *ret_trace)
 {
     struct trace_builder *builder = trace_builder_new(&(struct trace_options){.numbered = true});
@@ -52,7 +66,7 @@ static int sample_requests(struct source *source, uint64_t seed, struct trace *r
         return TIERS_NO_MEMORY;
     }
     source_cursor_init(&cursor, seed);
-    source->requests_max = SAMPLES;
+    source->requests_max = sample_length(source);
     source_rewind(source);
     while (source_next(source, &cursor, &request)) {
         uint32_t bytes = source_value_bytes(source, request.key) + WORKLOAD_KEY_BYTES +
@@ -66,17 +80,29 @@ static int sample_requests(struct source *source, uint64_t seed, struct trace *r
     return trace_builder_finish(builder, ret_trace) == 0 ? 0 : TIERS_NO_MEMORY;
 }
 
-/* Finds the policy's hit rate with all of the memory, with half of it, and so on. The ensemble
+static double hit_rate_of_second_half(const struct trace *trace,
+                                      const struct simulation_result *result)
+{
+    size_t parts = simulation_parts(trace);
+    uint64_t accesses = 0, misses = 0;
+
+    for (size_t i = parts / 2; i < parts; i++) {
+        accesses += result->parts[i].accesses;
+        misses += result->parts[i].misses;
+    }
+    return accesses > 0 ? 1 - (double)misses / (double)accesses : 0;
+}
+
+/* Finds the policy's hit rate with half of the memory, with a quarter, and so on. The ensemble
  * stands in for "auto": both come near the best policy. */
 static int hot_curve(const struct trace *trace, const char *policy, double memory_bytes,
                      struct tiers_cost_curve *curve)
 {
     const struct policy_type *named = policy_find(policy);
-    double repeated = (double)(trace->n_accesses - trace->n_keys);
+    double capacity = 0;
 
-    curve->n = CAPACITIES;
-    for (size_t i = 0; i < CAPACITIES; i++) {
-        double capacity = ldexp(memory_bytes, (int)i + 1 - CAPACITIES);
+    for (int i = 1; i < CAPACITIES && capacity < (double)trace->unique_bytes; i++) {
+        capacity = fmin(ldexp(memory_bytes, i - CAPACITIES), (double)trace->unique_bytes);
         struct simulation simulation = {.trace = trace,
                                         .policy = named != NULL ? named : &policy_auto,
                                         .capacity = 1 + (uint64_t)capacity,
@@ -85,22 +111,22 @@ static int hot_curve(const struct trace *trace, const char *policy, double memor
         if (simulation_run(&simulation, &result) != 0) {
             return TIERS_NO_MEMORY;
         }
-        double hits = (double)(result.accesses - result.misses);
-        curve->points[i].bytes = capacity;
-        curve->points[i].share = repeated > 0 ? hits / repeated : 0;
+        curve->points[curve->n++] =
+            (struct tiers_cost_point){capacity, hit_rate_of_second_half(trace, &result)};
     }
+    curve->points[curve->n++] = (struct tiers_cost_point){memory_bytes, 1};
     return 0;
 }
 
 struct popularity {
-    uint64_t count;
-    uint64_t bytes;
+    uint32_t counts[2]; /* In each half of the sample */
+    uint32_t bytes;
 };
 
 static int by_density(const void *a, const void *b)
 {
     const struct popularity *x = a, *y = b;
-    double left = (double)x->count * (double)y->bytes, right = (double)y->count * (double)x->bytes;
+    uint64_t left = (uint64_t)x->counts[0] * y->bytes, right = (uint64_t)y->counts[0] * x->bytes;
 
     return left > right ? -1 : left < right;
 }
@@ -109,7 +135,7 @@ static int by_density(const void *a, const void *b)
 static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve)
 {
     struct popularity *keys = calloc(trace->n_keys_all, sizeof(*keys));
-    uint64_t count = 0, bytes = 0;
+    uint64_t half = trace->n_requests / 2, count = 0, bytes = 0;
     size_t next = 1;
 
     if (keys == NULL) {
@@ -119,17 +145,16 @@ static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve
         uint32_t number = 0, size = 0; /* A sample lies in memory, so that reads cannot fail */
         (void)trace_get(trace, TRACE_NUMBERS, i, 1, &number);
         (void)trace_get(trace, TRACE_SIZES, i, 1, &size);
-        keys[number].count++;
-        keys[number].bytes = size - (uint32_t)MEMORY_OVERHEAD_BYTES;
+        keys[number].counts[i >= half]++;
+        keys[number].bytes = size - WORKLOAD_KEY_BYTES - (uint32_t)MEMORY_OVERHEAD_BYTES;
     }
     qsort(keys, trace->n_keys_all, sizeof(*keys), by_density);
-    curve->n = 0;
-    for (size_t i = 0; i < trace->n_keys_all && curve->n < TIERS_COST_POINTS_MAX; i++) {
-        count += keys[i].count;
+    for (size_t i = 0; i < trace->n_keys_all && keys[i].counts[0] > 0; i++) {
+        count += keys[i].counts[1];
         bytes += keys[i].bytes;
-        if (i + 1 == next || i + 1 == trace->n_keys_all) {
-            curve->points[curve->n].bytes = (double)bytes;
-            curve->points[curve->n++].share = (double)count / (double)trace->n_requests;
+        if (i + 1 == next || i + 1 == trace->n_keys_all || keys[i + 1].counts[0] == 0) {
+            curve->points[curve->n++] = (struct tiers_cost_point){
+                (double)bytes, (double)count / (double)(trace->n_requests - half)};
             next *= 2;
         }
     }
@@ -137,45 +162,25 @@ static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve
     return 0;
 }
 
-static double mean_us(const struct latency *latency)
-{
-    return (double)latency->sum_ns / (double)latency->count / 1000;
-}
-
-static bool latencies_known(const struct run_result *result)
-{
-    for (size_t i = 0; i < RUN_CALLS_READ; i++) {
-        if (result->latencies[i].count == 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
-int run_cost_cheapest(const struct run_options *options, struct source *source,
-                      const struct run_result *result, struct tiers_cost *ret_cost)
+int run_cost_model(const struct run_options *options, struct source *source, const char *policy,
+                   struct tiers_cost_input *ret_model)
 {
     struct trace trace = {0};
-    struct tiers_cost_input input = {.prices = options->prices_each,
-                                     .target_us = options->target_us,
-                                     .hot_bytes_min = 1 << 20,
+    struct tiers_cost_input model = {.hot_bytes_min = 1 << 20,
                                      .memory_bytes = memory_bytes_all(source),
                                      .data_bytes = (double)source_value_bytes_all(source),
                                      .index_bytes = (double)source->keys * MEMORY_OVERHEAD_BYTES};
-
-    if (!latencies_known(result)) {
-        return TIERS_INVALID;
-    }
-    input.latencies.memory = mean_us(&result->latencies[TIERS_TIER_HOT]);
-    input.latencies.ssd = mean_us(&result->latencies[TIERS_TIER_WARM]);
-    input.latencies.hdd = mean_us(&result->latencies[TIERS_TIER_COLD]);
     int error = sample_requests(source, options->source.seed, &trace);
+
     if (error == 0) {
-        error = hot_curve(&trace, result->policy, input.memory_bytes, &input.hot_curve);
+        error = hot_curve(&trace, policy, model.memory_bytes, &model.hot_curve);
     }
     if (error == 0) {
-        error = value_curve(&trace, &input.value_curve);
+        error = value_curve(&trace, &model.value_curve);
     }
     trace_close(&trace);
-    return error == 0 ? tiers_cost(&input, ret_cost) : error;
+    if (error == 0) {
+        *ret_model = model;
+    }
+    return error;
 }

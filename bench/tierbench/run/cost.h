@@ -14,13 +14,10 @@ struct run_cost {
 void run_cost(const struct run_options *options, const struct source *source,
               const struct run_result *result, struct run_cost *ret_cost);
 
-/* Finds the cheapest split that meets options->target_us. It uses the measured latencies, and
- * simulates `result`'s policy with other sizes of memory. Runs for some seconds.
- *
- * Returns 0, TIERS_NO_MEMORY or TIERS_INVALID. The latter means that no read reached one of the
- * tiers, so that its latency is not known.
- */
-int run_cost_cheapest(const struct run_options *options, struct source *source,
-                      const struct run_result *result, struct tiers_cost *ret_cost);
+/* Fills in the sizes and curves of the load, but not prices, latencies and target. It simulates the
+ * policy with several sizes of memory, which takes about a second at most. Nobody else may use the
+ * source meanwhile. Returns 0 or TIERS_NO_MEMORY. */
+int run_cost_model(const struct run_options *options, struct source *source, const char *policy,
+                   struct tiers_cost_input *ret_model);
 
 #endif
