@@ -1,41 +1,19 @@
 /* See entries.h. Only this file writes the struct. */
 #include "tierbench/simulate/entries.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <sys/mman.h>
+#include "tierbench/base/area.h"
 
-#define SLAB_NODES      ((size_t)1 << ENTRIES_SLAB_SHIFT)
-#define SLABS_MAX       ((size_t)1 << (32 - ENTRIES_SLAB_SHIFT))
-#define HUGE_PAGE_BYTES ((size_t)2 << 20)
-#define PASSED_MAX      (UINT64_MAX << 48) /* A count that reaches it stays there */
+#include <errno.h>
+
+#define SLAB_NODES ((size_t)1 << ENTRIES_SLAB_SHIFT)
+#define SLABS_MAX  ((size_t)1 << (32 - ENTRIES_SLAB_SHIFT))
+#define PASSED_MAX (UINT64_MAX << 48) /* A count that reaches it stays there */
 
 /* Entries for each bucket, when the table is made and when it grows. A small table gets a bucket
  * for each entry: it fits into the processor's cache anyway. */
 #define LOAD_FIRST    3
 #define LOAD_MAX      4
 #define BUCKETS_SMALL 8192
-
-/* Returns zeros, or NULL. Large areas get huge pages, since the accesses are random. */
-static void *map_area(size_t bytes)
-{
-    void *area = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-
-    if (area == MAP_FAILED) {
-        return NULL;
-    }
-    if (bytes >= HUGE_PAGE_BYTES) {
-        (void)madvise(area, bytes, MADV_HUGEPAGE); /* Without them it only takes longer */
-    }
-    return area;
-}
-
-static void unmap_area(void *area, size_t bytes)
-{
-    if (area != NULL) {
-        munmap(area, bytes);
-    }
-}
 
 static void place_entry(struct entries *entries, uint64_t key_hash, uint32_t number)
 {
@@ -50,12 +28,12 @@ static void place_entry(struct entries *entries, uint64_t key_hash, uint32_t num
     bucket->numbers[place] = number;
 }
 
-/* Makes a new table. No node is free now, so the nodes tell its content. */
+/* Makes a new table. No node is free or leaving now, so the nodes tell its content. */
 static int make_table(struct entries *entries, uint64_t n_buckets)
 {
-    unmap_area(entries->buckets, entries->n_buckets * sizeof(*entries->buckets));
+    area_free(entries->buckets, entries->n_buckets * sizeof(*entries->buckets));
     entries->n_buckets = n_buckets < UINT32_MAX ? (uint32_t)n_buckets : UINT32_MAX;
-    entries->buckets = map_area(entries->n_buckets * sizeof(*entries->buckets));
+    entries->buckets = area_new(entries->n_buckets * sizeof(*entries->buckets));
     if (entries->buckets == NULL) {
         return -ENOMEM;
     }
@@ -70,7 +48,7 @@ int entries_init(struct entries *entries, uint64_t expected, bool expire)
     uint64_t small = expected < BUCKETS_SMALL ? expected + 1 : BUCKETS_SMALL;
 
     *entries = (struct entries){.free = ENTRIES_NONE, .expire = expire};
-    entries->slabs = map_area(SLABS_MAX * sizeof(*entries->slabs));
+    entries->slabs = area_new(SLABS_MAX * sizeof(*entries->slabs));
     if (entries->slabs == NULL) {
         return -ENOMEM;
     }
@@ -83,26 +61,30 @@ void entries_close(struct entries *entries)
         if (entries->slabs[i].nodes == NULL) {
             break;
         }
-        unmap_area(entries->slabs[i].nodes, SLAB_NODES * sizeof(struct policy_node));
-        unmap_area(entries->slabs[i].expires_us, SLAB_NODES * sizeof(uint64_t));
+        area_free(entries->slabs[i].nodes, SLAB_NODES * sizeof(struct policy_node));
+        area_free(entries->slabs[i].expires_us, SLAB_NODES * sizeof(uint64_t));
     }
-    unmap_area(entries->slabs, SLABS_MAX * sizeof(*entries->slabs));
-    unmap_area(entries->buckets, entries->n_buckets * sizeof(*entries->buckets));
+    area_free(entries->slabs, SLABS_MAX * sizeof(*entries->slabs));
+    area_free(entries->buckets, entries->n_buckets * sizeof(*entries->buckets));
+}
+
+static bool is_full(const struct entries *entries)
+{
+    return entries->n_made >= (uint64_t)entries->n_buckets * LOAD_MAX;
 }
 
 /* Returns the number of a node that was never used, or ENTRIES_NONE. */
 static uint32_t make_node(struct entries *entries)
 {
     if (entries->n_made == ENTRIES_NONE ||
-        (entries->n_made >= (uint64_t)entries->n_buckets * LOAD_MAX &&
-         make_table(entries, (uint64_t)entries->n_buckets * 2) != 0)) {
+        (is_full(entries) && make_table(entries, (uint64_t)entries->n_buckets * 2) != 0)) {
         return ENTRIES_NONE;
     }
     if (entries->n_made % SLAB_NODES == 0) {
         struct entries_slab *slab = &entries->slabs[entries->n_made / SLAB_NODES];
-        slab->nodes = map_area(SLAB_NODES * sizeof(*slab->nodes));
+        slab->nodes = area_new(SLAB_NODES * sizeof(*slab->nodes));
         if (slab->nodes != NULL && entries->expire) {
-            slab->expires_us = map_area(SLAB_NODES * sizeof(*slab->expires_us));
+            slab->expires_us = area_new(SLAB_NODES * sizeof(*slab->expires_us));
         }
         if (slab->nodes == NULL || (entries->expire && slab->expires_us == NULL)) {
             return ENTRIES_NONE;
@@ -111,12 +93,33 @@ static uint32_t make_node(struct entries *entries)
     return entries->n_made++;
 }
 
+/* Takes the entry that has waited longest out of the table. Returns its number. */
+static uint32_t release_oldest(struct entries *entries)
+{
+    const struct policy_node *node = entries->leaving[entries->n_released++ % ENTRIES_LEAVING];
+    uint64_t key_hash = ~node->key_hash;
+
+    for (struct entries_bucket *bucket = entries_home(entries, key_hash);;
+         bucket = entries_next(entries, bucket)) {
+        for (uint64_t bits = entries_matches(bucket, key_hash); bits != 0; bits &= bits - 1) {
+            int place = __builtin_ctzll(bits) / 8;
+            if (entries_node(entries, bucket->numbers[place]) == node) {
+                bucket->tags &= ~(UINT64_C(0xff) << 8 * place);
+                return bucket->numbers[place];
+            }
+        }
+        bucket->tags -= bucket->tags < PASSED_MAX ? ENTRIES_PASSED_ONCE : 0;
+    }
+}
+
 uint32_t entries_add(struct entries *entries, uint64_t key_hash, uint32_t size)
 {
     uint32_t number = entries->free;
 
     if (number != ENTRIES_NONE) {
         entries->free = entries_node(entries, number)->size;
+    } else if (entries->n_released != entries->n_removed && is_full(entries)) {
+        number = release_oldest(entries);
     } else if ((number = make_node(entries)) == ENTRIES_NONE) {
         return ENTRIES_NONE;
     }
@@ -125,16 +128,14 @@ uint32_t entries_add(struct entries *entries, uint64_t key_hash, uint32_t size)
     return number;
 }
 
-void entries_remove(struct entries *entries, uint64_t key_hash)
+void entries_remove(struct entries *entries, struct policy_node *node)
 {
-    struct entries_bucket *bucket = entries_home(entries, key_hash);
-    int place;
-
-    while ((place = entries_place(entries, bucket, key_hash)) < 0) {
-        bucket->tags -= bucket->tags < PASSED_MAX ? ENTRIES_PASSED_ONCE : 0;
-        bucket = entries_next(entries, bucket);
+    __builtin_prefetch(entries_home(entries, node->key_hash));
+    node->key_hash = ~node->key_hash; /* No search finds it: that hash has another tag */
+    if (entries->n_removed - entries->n_released == ENTRIES_LEAVING) {
+        uint32_t number = release_oldest(entries);
+        entries_node(entries, number)->size = entries->free;
+        entries->free = number;
     }
-    bucket->tags &= ~(UINT64_C(0xff) << 8 * place);
-    entries_node(entries, bucket->numbers[place])->size = entries->free;
-    entries->free = bucket->numbers[place];
+    entries->leaving[entries->n_removed++ % ENTRIES_LEAVING] = node;
 }

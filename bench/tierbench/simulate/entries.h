@@ -4,6 +4,8 @@
  * A bucket of the table has six places and fills half a cache line. One word holds a byte of each
  * hash, so that a search compares all six at once. A key whose bucket is full goes to the next one.
  * Each bucket counts the keys that passed it, and a search ends at a bucket that none has passed.
+ *
+ * A removed entry leaves the table some removals later. By then its bucket has come from memory.
  */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H
@@ -12,6 +14,7 @@
 
 #define ENTRIES_NONE        UINT32_MAX
 #define ENTRIES_PLACES      6
+#define ENTRIES_LEAVING     8
 #define ENTRIES_SLAB_SHIFT  16
 #define ENTRIES_TAG_ONES    UINT64_C(0x010101010101)
 #define ENTRIES_TAG_USED    (ENTRIES_TAG_ONES << 7)
@@ -35,6 +38,8 @@ struct entries {
     uint32_t free;   /* The first of a list through `size` */
     bool expire;
     struct entries_slab *slabs;
+    struct policy_node *leaving[ENTRIES_LEAVING]; /* A ring: removed, but still in the table */
+    uint32_t n_removed, n_released;
 };
 
 /* `expected` entries fit without growing. Returns 0 or -ENOMEM; close the entries in any case. */
@@ -45,8 +50,8 @@ void entries_close(struct entries *entries);
  * or ENTRIES_NONE if out of memory. */
 uint32_t entries_add(struct entries *entries, uint64_t key_hash, uint32_t size);
 
-/* Removes a key that is present. Its node will be used again. */
-void entries_remove(struct entries *entries, uint64_t key_hash);
+/* Removes an entry. Its node will be used again. */
+void entries_remove(struct entries *entries, struct policy_node *node);
 
 static inline struct policy_node *entries_node(const struct entries *entries, uint32_t number)
 {
@@ -74,21 +79,23 @@ static inline uint64_t entries_tag(uint64_t key_hash)
     return key_hash >> 57 | 0x80;
 }
 
-/* Returns the key's place in the bucket, or -1. */
-static inline int entries_place(const struct entries *entries, const struct entries_bucket *bucket,
-                                uint64_t key_hash)
+/* Returns the top bit of each tag that is the key's, and rarely of a used one above it. */
+static inline uint64_t entries_matches(const struct entries_bucket *bucket, uint64_t key_hash)
 {
     uint64_t differences = bucket->tags ^ entries_tag(key_hash) * ENTRIES_TAG_ONES;
-    /* The top bit of each byte that is zero, and rarely of a used one above it */
-    uint64_t matches = (differences - ENTRIES_TAG_ONES) & ~differences & ENTRIES_TAG_USED;
 
-    for (; matches != 0; matches &= matches - 1) {
-        int place = __builtin_ctzll(matches) / 8;
-        if (entries_node(entries, bucket->numbers[place])->key_hash == key_hash) {
-            return place;
-        }
-    }
-    return -1;
+    return (differences - ENTRIES_TAG_ONES) & ~differences & ENTRIES_TAG_USED;
+}
+
+/* Asks the memory for the node that probably is the key's. Its bucket should have come before. */
+static inline void entries_prefetch_node(const struct entries *entries, uint64_t key_hash)
+{
+    const struct entries_bucket *bucket = entries_home(entries, key_hash);
+    uint64_t bits = entries_matches(bucket, key_hash);
+    /* Without a match it asks for node 0, which saves a branch that is hard to predict. */
+    uint32_t number = bucket->numbers[__builtin_ctzll(bits | UINT64_C(1) << 47) / 8];
+
+    __builtin_prefetch(entries_node(entries, number & -(uint32_t)(bits != 0)));
 }
 
 /* Returns the number of the key's entry, or ENTRIES_NONE. */
@@ -97,9 +104,11 @@ static inline uint32_t entries_find(const struct entries *entries, uint64_t key_
     struct entries_bucket *home = entries_home(entries, key_hash), *bucket = home;
 
     do {
-        int place = entries_place(entries, bucket, key_hash);
-        if (place >= 0) {
-            return bucket->numbers[place];
+        for (uint64_t bits = entries_matches(bucket, key_hash); bits != 0; bits &= bits - 1) {
+            uint32_t number = bucket->numbers[__builtin_ctzll(bits) / 8];
+            if (entries_node(entries, number)->key_hash == key_hash) {
+                return number;
+            }
         }
         if (bucket->tags < ENTRIES_PASSED_ONCE) {
             break;

@@ -88,12 +88,19 @@ static enum verdict judge_lead(const struct study *study, const struct study_cel
     return statistics_compare(a, n, b, ratios_by_part(other, b), true, &difference);
 }
 
+/* The ensemble is a yardstick that no server can run. So it competes only against one policy. */
+static bool competes(const struct study *study, size_t p)
+{
+    return study->options->policies[p].type != &policy_auto || study->options->n_policies <= 2;
+}
+
 static size_t best_at(const struct study *study, size_t c)
 {
-    size_t best = 0;
+    size_t best = competes(study, 0) ? 0 : 1;
 
     for (size_t p = 1; p < study->options->n_policies; p++) {
-        if (study_cell(study, c, p)->sum.misses < study_cell(study, c, best)->sum.misses) {
+        if (competes(study, p) &&
+            study_cell(study, c, p)->sum.misses < study_cell(study, c, best)->sum.misses) {
             best = p;
         }
     }
@@ -131,12 +138,17 @@ static void tell_capacity(const struct study *study, size_t c, json_t *findings)
     size_t baseline = baseline_of(study);
     uint64_t baseline_misses = study_cell(study, c, baseline)->sum.misses;
     struct names winners = {0}, near = {0};
+    size_t n_competing = 0;
     bool known = true;
     char capacity[CAPACITY_BYTES], ratio[64], gain[96] = "", lead[NAMES_BYTES + 64] = "";
 
     for (size_t p = 0; p < options->n_policies; p++) {
         const struct study_cell *cell = study_cell(study, c, p);
         enum verdict verdict = judge_lead(study, best, cell);
+        if (!competes(study, p)) {
+            continue;
+        }
+        n_competing++;
         if (cell->sum.misses == best->sum.misses) {
             winners.each[winners.n++] = options->policies[p].name;
         } else if (verdict == VERDICT_UNKNOWN) {
@@ -147,7 +159,7 @@ static void tell_capacity(const struct study *study, size_t c, json_t *findings)
     }
     capacity_text(study, c, capacity);
     ratio_text(study, best, ratio, sizeof(ratio));
-    if (winners.n == options->n_policies) {
+    if (winners.n == n_competing) {
         results_say(findings, "At %s, %s %s of the accesses.", capacity,
                     winners.n > 1 ? "all policies miss" : "it misses", ratio);
         return;
@@ -174,6 +186,9 @@ static void tell_overall(const struct study *study, json_t *findings)
 
     for (size_t p = 0; p < study->options->n_policies; p++) {
         double behind = 0;
+        if (!competes(study, p)) {
+            continue;
+        }
         for (size_t c = 0; c < study->n_capacities; c++) {
             const struct simulation_result *own = &study_cell(study, c, p)->sum;
             uint64_t more = own->misses - study_cell(study, c, best_at(study, c))->sum.misses;
@@ -281,6 +296,11 @@ json_t *simulate_notes(const struct study *study)
 
     tell_method(study, notes);
     tell_trace(study, notes);
+    for (size_t p = 0; p < study->options->n_policies; p++) {
+        if (!competes(study, p)) {
+            results_say(notes, "The findings leave out the ensemble: it is a yardstick only.");
+        }
+    }
     return notes;
 }
 

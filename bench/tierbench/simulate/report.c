@@ -49,7 +49,6 @@ static void write_block(const struct study *study, FILE *out, const char *title,
 
 static void write_sentences(FILE *out, json_t *sentences)
 {
-    fputc('\n', out);
     results_print_sentences(out, sentences);
     json_decref(sentences);
 }

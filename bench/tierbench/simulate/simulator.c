@@ -1,4 +1,4 @@
-/* See simulator.h. The loop asks for the buckets of later requests in advance, so that their waits
+/* See simulator.h. The loop asks for the buckets and nodes of later requests in advance, so that their waits
  * for memory overlap. */
 #include "tierbench/simulate/simulator.h"
 
@@ -8,7 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define LOOK_AHEAD        12
+#define LOOK_AHEAD        16
+#define ENTRIES_NEAR      16384 /* As many stay in the caches of one core */
 #define PART_REQUESTS_MIN 500
 #define US_PER_SECOND     UINT64_C(1000000)
 #define NEVER             UINT64_MAX
@@ -26,7 +27,7 @@ static void remove_entry(struct cache *cache, struct policy_node *node, bool evi
 {
     cache->used -= node->size;
     cache->settings.policy->remove(cache->policy, node, evicted);
-    entries_remove(&cache->entries, node->key_hash);
+    entries_remove(&cache->entries, node);
 }
 
 static int admit_key(struct cache *cache, uint64_t hash, uint32_t size, uint64_t expires_us)
@@ -99,11 +100,15 @@ static int replay_access(struct cache *cache, const struct trace_view *view, siz
 
 static int replay_view(struct cache *cache, const struct trace_view *view)
 {
+    bool far = cache->entries.n_made > ENTRIES_NEAR;
     int error = 0;
 
     for (size_t i = 0; i < view->n && error == 0; i++) {
         if (i + LOOK_AHEAD < view->n) {
             __builtin_prefetch(entries_home(&cache->entries, view->hashes[i + LOOK_AHEAD]));
+            if (far) {
+                entries_prefetch_node(&cache->entries, view->hashes[i + LOOK_AHEAD / 2]);
+            }
         }
         uint32_t number = entries_find(&cache->entries, view->hashes[i]);
         if (view->ops[i] != 'd') {

@@ -8,6 +8,7 @@
  */
 #include "tierbench/trace/census.h"
 
+#include "tierbench/base/area.h"
 #include "tierbench/trace/spool.h"
 
 #include <assert.h>
@@ -82,10 +83,15 @@ static void table_prefetch(const struct table *table, uint64_t hash)
     __builtin_prefetch(&table->slots[hash & (table->n_slots - 1)]);
 }
 
+static void table_free(struct table *table)
+{
+    area_free(table->slots, table->n_slots * sizeof(*table->slots));
+}
+
 static int table_resize(struct table *table, size_t n_slots)
 {
     struct table old = *table;
-    struct key *slots = calloc(n_slots, sizeof(*slots));
+    struct key *slots = area_new(n_slots * sizeof(*slots));
 
     if (slots == NULL) {
         return -ENOMEM;
@@ -97,7 +103,7 @@ static int table_resize(struct table *table, size_t n_slots)
             *table_find(table, old.slots[i].hash) = old.slots[i];
         }
     }
-    free(old.slots);
+    table_free(&old);
     return 0;
 }
 
@@ -179,7 +185,7 @@ void census_free(struct census *census)
     }
     spool_free(census->file);
     free(census->piles);
-    free(census->table.slots);
+    table_free(&census->table);
     free(census);
 }
 
@@ -314,7 +320,7 @@ int census_close(struct census *census, bool numbered, struct census_totals *ret
     for (size_t i = 0; census->piles != NULL && i < PILES && error == 0; i++) {
         error = pile_close(census, i, &table);
     }
-    free(table.slots);
+    table_free(&table);
     if (error == 0 && numbered && census->totals.keys_all > UINT32_MAX) {
         error = -EOVERFLOW;
     }

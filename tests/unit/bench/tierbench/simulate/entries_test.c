@@ -33,11 +33,11 @@ static void check_entries(uint32_t n_keys, uint64_t mask, size_t steps)
         assert_int_equal(nodes[key]->size, key);
         assert_int_equal(*entries_expires_us(&entries, number), key);
         if (random_below(&random, 3) == 0) {
-            entries_remove(&entries, hash);
+            entries_remove(&entries, nodes[key]);
             nodes[key] = NULL;
         }
     }
-    assert_in_range(entries.n_made, 1, n_keys); /* Nodes are used again */
+    assert_in_range(entries.n_made, 1, n_keys + ENTRIES_LEAVING); /* Nodes are used again */
     entries_close(&entries);
 }
 
