@@ -78,7 +78,13 @@ int main(int argc, char **argv)
     options.hot_bytes = 1 << 20;
     options.warm_bytes = 1 << 20;
     options.warm_map_bytes = 64 << 20;
-    options.policy = policy_find("lru")->name;
+    static struct policy_type mine;
+    mine = *policy_find("lru");
+    mine.name = "mine";
+    if (!tiers_policy_register(&mine)) {
+        return fail("register", mine.name);
+    }
+    options.policy = mine.name;
     if (tiers_open(&options, &tiers, error_text, sizeof(error_text)) != 0) {
         return fail("open", error_text);
     }

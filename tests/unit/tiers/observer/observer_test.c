@@ -2,6 +2,7 @@
  * policy "auto". Background work is done step by step, on a clock of the test's. */
 #include "lib/test.h"
 
+#include "tiers/cost.h"
 #include "tiers/mover/mover.h"
 #include "tiers/observer/observer.h"
 #include "unit/tiers/engine_fixture.h"
@@ -176,6 +177,32 @@ static void auto_begins_with_lru_and_switches_to_what_is_better(void **state)
     load_close(&load);
 }
 
+static void a_registered_policy_stays_in_use_and_has_no_curve(void **state)
+{
+    static struct policy_type mine;
+    struct load load;
+    struct tiers_placement placement;
+    struct tiers_cost_input input = {0};
+    struct tiers_cost_measured sizes;
+
+    mine = *policy_find("sieve");
+    mine.name = "mine";
+    assert_true(tiers_policy_register(&mine));
+    load_open(&load, "mine", false);
+    run(&load, 15);
+    tiers_placement(load.fixture->tiers, &placement);
+    assert_string_equal(placement.policy.name, "mine");
+    assert_string_equal(placement.policy.best, "mine");
+    assert_int_equal(placement.policy.switches, 0);
+    assert_int_equal(tiers_cost_measure(load.fixture->tiers, &input, &sizes), 0);
+    size_t i = 0;
+    while (i < input.hot_curve.n && input.hot_curve.points[i].share != predicted(&load, "lru")) {
+        i++;
+    }
+    assert_true(i < input.hot_curve.n);
+    load_close(&load);
+}
+
 static void without_curves_nothing_is_sampled_and_auto_is_refused(void **state)
 {
     struct load load;
@@ -201,6 +228,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_curve_tells_what_the_hot_tier_reaches),
         cmocka_unit_test(auto_begins_with_lru_and_switches_to_what_is_better),
+        cmocka_unit_test(a_registered_policy_stays_in_use_and_has_no_curve),
         cmocka_unit_test(without_curves_nothing_is_sampled_and_auto_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
