@@ -106,10 +106,7 @@ static void guard_insert(struct policy *policy, struct policy_node *node)
     uint32_t size = node->size;
     int error = held_add(&policy->held, node);
 
-    if (error == -EEXIST) {
-        watch_fail(&guard->insert, "got an entry that the policy holds already, since an earlier "
-                                   "call has set its node->list to 0");
-    }
+    assert(error != -EEXIST);
     if (error != 0) {
         watch_fail(&guard->insert, "cannot be checked: tierbench is out of memory");
     }
@@ -140,10 +137,7 @@ static void guard_remove(struct policy *policy, struct policy_node *node, bool e
     uint32_t size = node->size;
     enum held_state state = held_remove(&policy->held, node);
 
-    if (state == HELD_ABSENT) {
-        watch_fail(&guard->remove, "got an entry that has left already, since an earlier call has "
-                                   "written to its node after remove");
-    }
+    assert(state != HELD_ABSENT);
     check_sealed(&guard->remove, state);
     watch_enter(&guard->remove);
     guard->inner.remove(policy->inner, node, evicted);
