@@ -1,0 +1,186 @@
+/* The example of docs/own-policy.md, taken from the page and built with its command. */
+#include "broken_fixture.h"
+
+#include "lib/random.h"
+#include "lib/temp_folder.h"
+#include "lib/whole_file.h"
+
+#include <stdbool.h>
+#include <unistd.h>
+
+#define STRICT     " -Wall -Wextra -Werror "
+#define N_REQUESTS 20000
+#define CAPACITY   100
+
+static char *page;
+
+/* The text of the page between two marks. The caller frees it. */
+static char *page_part(const char *after, const char *before)
+{
+    const char *begin = strstr(page, after);
+
+    assert_non_null(begin);
+    begin += strlen(after);
+    assert_non_null(strstr(begin, before));
+    return strndup(begin, (size_t)(strstr(begin, before) - begin));
+}
+
+static void shell(const char *command, const char *more)
+{
+    char line[1024];
+
+    snprintf(line, sizeof(line), "%s%s", command, more);
+    struct process_result result = process_run_list(TIMEOUT_MS, "/bin/sh", "-c", line, NULL);
+    assert_succeeded(&result);
+    process_result_free(&result);
+}
+
+/* The temporary folder stands for a checkout. */
+static int example_build(void **state)
+{
+    temp_folder_set_up(state);
+    assert_int_equal(chdir(temp_folder), 0);
+    assert_int_equal(symlink(SOURCE_FOLDER "/include", "include"), 0);
+    page = whole_file_read(SOURCE_FOLDER "/docs/own-policy.md", NULL);
+    char *source = page_part("```c\n", "```"), *command = page_part("```sh\n", "# in a checkout");
+    whole_file_write_text("bip.c", source);
+    shell(command, STRICT);
+    free(source);
+    free(command);
+    return 0;
+}
+
+static int example_remove(void **state)
+{
+    free(page);
+    return chdir("/") | temp_folder_tear_down(state);
+}
+
+static const char *field_next(const char *field)
+{
+    field += strcspn(field, ",\n");
+    assert_int_equal(*field, ',');
+    return field + 1;
+}
+
+/* A number in the first row of a policy. */
+static double csv_number(const char *csv, const char *policy, const char *column)
+{
+    char beginning[64];
+
+    snprintf(beginning, sizeof(beginning), "\n%s,", policy);
+    const char *row = strstr(csv, beginning);
+    assert_non_null(row);
+    row++;
+    while (strcspn(csv, ",\n") != strlen(column) || strncmp(csv, column, strlen(column)) != 0) {
+        csv = field_next(csv);
+        row = field_next(row);
+    }
+    return strtod(row, NULL);
+}
+
+/* BIP with time stamps instead of a list. The key with the lowest stamp is evicted. */
+static unsigned misses_expected(const unsigned *keys)
+{
+    struct {
+        unsigned key;
+        int stamp;
+    } cache[CAPACITY] = {0};
+    unsigned misses = 0;
+
+    for (int now = 1; now <= N_REQUESTS; now++) {
+        size_t n = misses < CAPACITY ? misses : CAPACITY, i = 0, lowest = 0;
+        for (; i < n && cache[i].key != keys[now - 1]; i++) {
+            lowest = cache[i].stamp < cache[lowest].stamp ? i : lowest;
+        }
+        bool hit = i < n;
+        misses += !hit;
+        i = i < CAPACITY ? i : lowest;
+        cache[i].key = keys[now - 1];
+        cache[i].stamp = hit || misses % 32 == 0 ? now : -now;
+    }
+    return misses;
+}
+
+static void trace_write(const unsigned *keys)
+{
+    FILE *trace = fopen("trace", "w");
+
+    assert_non_null(trace);
+    for (size_t i = 0; i < N_REQUESTS; i++) {
+        fprintf(trace, "key%u\n", keys[i]);
+    }
+    assert_int_equal(fclose(trace), 0);
+}
+
+static void in_the_simulator_it_misses_exactly_as_a_model_of_bip(void **state)
+{
+    static unsigned keys[N_REQUESTS];
+    struct random random = random_new();
+
+    for (size_t i = 0; i < N_REQUESTS; i++) {
+        keys[i] = (unsigned)random_below(&random, 1 + random_below(&random, 500));
+    }
+    trace_write(keys);
+    struct process_result result =
+        process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "simulate", "trace", "--capacities=100",
+                         "--policy", "lru,sieve,./bip.so", "--format=csv", NULL);
+    assert_succeeded(&result);
+    assert_int_equal(csv_number(result.output, "bip", "misses"), misses_expected(keys));
+    assert_int_not_equal(csv_number(result.output, "lru", "misses"), misses_expected(keys));
+    process_result_free(&result);
+}
+
+/* LRU evicts each key of a long loop before it comes again. BIP keeps a part of the loop, nearly as
+ * large as the cache. */
+static void in_the_engine_it_keeps_a_part_of_a_loop_that_lru_loses(void **state)
+{
+    static unsigned keys[N_REQUESTS];
+    const double fitting = 2.0 * (1 << 20) / (1000 * 4096);
+
+    for (size_t i = 0; i < N_REQUESTS; i++) {
+        keys[i] = i % 1000;
+    }
+    trace_write(keys);
+    struct process_result result =
+        process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "run", "trace", "--requests=20000",
+                         "--warmup=0", "--seconds=100", "--value-bytes=4096", "--hot-bytes=2MiB",
+                         "--policy", "lru,./bip.so", "--format=csv", NULL);
+    assert_succeeded(&result);
+    double lru = csv_number(result.output, "lru", "hot_calls") / N_REQUESTS;
+    double bip = csv_number(result.output, "bip", "hot_calls") / N_REQUESTS;
+    print_message("reads from memory: lru %.3f, bip %.3f; %.3f of the values fit\n", lru, bip,
+                  fitting);
+    assert_true(lru < 0.1 * fitting);
+    assert_true(bip > 0.6 * fitting && bip < fitting);
+    process_result_free(&result);
+}
+
+static void a_policy_in_cpp_with_hidden_symbols_can_build_on_a_built_in_one(void **state)
+{
+    whole_file_write_text("twin.cpp", "#define TIERS_POLICY_PREFIXED\n"
+                                      "#include <tiers/policy.h>\n"
+                                      "static tiers_policy_type make() {\n"
+                                      "    tiers_policy_type type = *tiers_policy_find(\"arc\");\n"
+                                      "    type.name = \"twin\";\n"
+                                      "    return type;\n"
+                                      "}\n"
+                                      "static const tiers_policy_type twin = make();\n"
+                                      "TIERS_POLICY_EXPORT(twin);\n");
+    shell("c++ -shared -fPIC -fvisibility=hidden -pedantic -Iinclude -o twin.so twin.cpp", STRICT);
+    struct process_result result = tierbench_with(SIMULATE, "arc,twin.so");
+    assert_succeeded(&result);
+    assert_int_equal(csv_number(result.output, "twin", "misses"),
+                     csv_number(result.output, "arc", "misses"));
+    process_result_free(&result);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(in_the_simulator_it_misses_exactly_as_a_model_of_bip),
+        cmocka_unit_test(in_the_engine_it_keeps_a_part_of_a_loop_that_lru_loses),
+        cmocka_unit_test(a_policy_in_cpp_with_hidden_symbols_can_build_on_a_built_in_one),
+    };
+    return cmocka_run_group_tests(tests, example_build, example_remove);
+}

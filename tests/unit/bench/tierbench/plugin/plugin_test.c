@@ -1,0 +1,183 @@
+/* Files and policies that tierbench must load or refuse. Each test works in a folder of its own. */
+#include "broken_fixture.h"
+
+#include "lib/temp_folder.h"
+#include "lib/whole_file.h"
+
+#include <elf.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static int folder_enter(void **state)
+{
+    temp_folder_set_up(state);
+    return chdir(temp_folder);
+}
+
+static int folder_leave(void **state)
+{
+    unsetenv("DEFECT");
+    unsetenv("POLICY_NAME");
+    return chdir("/") | temp_folder_tear_down(state);
+}
+
+#define INSIDE(test) cmocka_unit_test_setup_teardown(test, folder_enter, folder_leave)
+
+/* Copies the library, with one byte changed unless `offset` is 0. */
+static void library_copy(const char *path, size_t offset, char byte)
+{
+    size_t n = 0;
+    char *bytes = whole_file_read(BROKEN_PATH, &n);
+
+    if (offset != 0) {
+        bytes[offset] = byte;
+    }
+    whole_file_write(path, bytes, n);
+    free(bytes);
+}
+
+static void assert_refused(const char *policies, const char *words)
+{
+    struct process_result result = tierbench_with(SIMULATE, policies);
+
+    assert_string_equal(result.output, "");
+    assert_failed(result, 2, words);
+}
+
+static void assert_runs(enum command command, const char *policies, const char *row)
+{
+    struct process_result result = tierbench_with(command, policies);
+
+    assert_succeeded(&result);
+    assert_non_null(strstr(result.output, row));
+    process_result_free(&result);
+}
+
+static void a_file_needs_no_folder_in_its_path(void **state)
+{
+    library_copy("mine.so", 0, 0);
+    assert_runs(SIMULATE, "mine.so", "\nmine,");
+    assert_runs(RUN, "mine.so", "\nmine,");
+}
+
+static void two_paths_of_one_file_are_one_library(void **state)
+{
+    library_copy("mine.so", 0, 0);
+    assert_runs(SIMULATE, "mine.so,./mine.so", "\nmine,");
+}
+
+static void files_that_are_no_library_for_this_machine_are_refused(void **state)
+{
+    assert_refused("./absent.so", "./absent.so: No such file");
+    assert_failed(tierbench_with(RUN, "lru,./absent.so"), 2, "./absent.so: No such file");
+    assert_int_equal(mkdir("folder", 0700), 0);
+    assert_refused("./folder", "./folder: Is a directory");
+    whole_file_write_text("mine.c", "#include <tiers/policy.h>\n");
+    assert_refused("mine.c", "mine.c: not a shared library; build one with: cc -shared");
+    whole_file_write_text("empty.so", "");
+    assert_refused("empty.so", "empty.so: not a shared library");
+    library_copy("object.o", offsetof(Elf64_Ehdr, e_type), ET_REL);
+    assert_refused("object.o", "object.o: not a shared library");
+    library_copy("sparc.so", offsetof(Elf64_Ehdr, e_machine), EM_SPARCV9);
+    assert_refused("sparc.so", "sparc.so: built for another processor");
+    library_copy("narrow.so", EI_CLASS, ELFCLASS32);
+    assert_refused("narrow.so", "narrow.so: built for another processor");
+}
+
+static void a_library_that_is_cut_short_is_named(void **state)
+{
+    library_copy("cut.so", 0, 0);
+    assert_int_equal(truncate("cut.so", 2000), 0);
+    assert_failed(tierbench_with(SIMULATE, "cut.so"), 1, "cut.so: loading the library crashed");
+}
+
+static void mistakes_in_building_are_named(void **state)
+{
+    assert_refused(POLICIES_FOLDER "/unexported.so", "add the line `TIERS_POLICY_EXPORT(mine);`");
+    assert_refused(POLICIES_FOLDER "/undefined.so",
+                   "undefined.so: cannot be loaded: undefined symbol: nobody_defines_this");
+    setenv("DEFECT", "version", 1);
+    assert_refused(BROKEN_PATH, "broken.so: built for version 2 of the policy interface");
+}
+
+static void each_missing_function_is_named(void **state)
+{
+    static const char *const functions[] = {"create", "destroy", "insert",
+                                            "hit",    "remove",  "victim"};
+
+    for (size_t i = 0; i < 6; i++) {
+        char defect[32], words[64];
+        snprintf(defect, sizeof(defect), "missing:%s", functions[i]);
+        snprintf(words, sizeof(words), "broken.so: policy broken: %s is NULL", functions[i]);
+        setenv("DEFECT", defect, 1);
+        assert_refused(BROKEN_PATH, words);
+    }
+}
+
+static void unfit_names_are_refused(void **state)
+{
+    static const char *const names[][2] = {
+        {"", "has no name"},
+        {"a2345678901234567890123456789012", "longer than 31 bytes"},
+        {"a,b", "policy a,b: a name begins with"},
+        {"<b>", "policy <b>: a name begins with"},
+        {"-1+1", "policy -1+1: a name begins with"},
+        {"a\n\033[2J", "policy a??[2J: a name begins with"},
+        {"lru", "policy lru: the name is taken by tierbench"},
+        {"all", "taken by tierbench"},
+        {"auto", "taken by tierbench"},
+        {"ensemble", "taken by tierbench"}};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        setenv("POLICY_NAME", names[i][0], 1);
+        assert_refused(BROKEN_PATH, names[i][1]);
+    }
+    setenv("DEFECT", "name_null", 1);
+    assert_refused(BROKEN_PATH, "has no name");
+}
+
+static void the_longest_name_stays_whole(void **state)
+{
+    setenv("POLICY_NAME", "2Q+_-67890123456789012345678901", 1);
+    assert_runs(SIMULATE, BROKEN_PATH, "\n2Q+_-67890123456789012345678901,");
+    assert_runs(RUN, BROKEN_PATH, "\n2Q+_-67890123456789012345678901,");
+}
+
+static void two_libraries_cannot_share_a_name(void **state)
+{
+    library_copy("mine.1.so", 0, 0);
+    library_copy("mine.2.so", 0, 0);
+    assert_refused("mine.1.so,mine.2.so", "mine.2.so: policy mine: the name is taken by mine.1.so");
+}
+
+static void sixteen_libraries_run_at_once(void **state)
+{
+    char policies[256] = "lru", path[16];
+
+    for (int i = 1; i <= 17; i++) {
+        snprintf(path, sizeof(path), ",p%d.so", i);
+        library_copy(path + 1, 0, 0);
+        strncat(policies, path, sizeof(policies) - strlen(policies) - 1);
+        if (i == 16) {
+            assert_runs(SIMULATE, policies, "\np16,");
+        }
+    }
+    assert_refused(policies, "p17.so: at most 16 libraries");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        INSIDE(a_file_needs_no_folder_in_its_path),
+        INSIDE(two_paths_of_one_file_are_one_library),
+        INSIDE(files_that_are_no_library_for_this_machine_are_refused),
+        INSIDE(a_library_that_is_cut_short_is_named),
+        INSIDE(mistakes_in_building_are_named),
+        INSIDE(each_missing_function_is_named),
+        INSIDE(unfit_names_are_refused),
+        INSIDE(the_longest_name_stays_whole),
+        INSIDE(two_libraries_cannot_share_a_name),
+        INSIDE(sixteen_libraries_run_at_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
