@@ -309,3 +309,5 @@ if(TIERKV_FUZZ)
   # It sees the states of libh2o's streams, as src/http/buffers.c does.
   target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o_internal)
 endif()
+
+add_subdirectory(unit/bench/tierbench/plugin)
