@@ -66,6 +66,11 @@ static void misbehave(const char *function)
     } else if (has("exit")) {
         exit(0);
     } else if (has("thread_exit")) {
+        /* AddressSanitizer must hear of frames that are left without a return. */
+        void (*tell_sanitizer)(void) = dlsym(RTLD_DEFAULT, "__asan_handle_no_return");
+        if (tell_sanitizer != NULL) {
+            tell_sanitizer();
+        }
         pthread_exit(NULL);
     } else if (has("sleep")) {
         pause();
