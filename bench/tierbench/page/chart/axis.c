@@ -147,6 +147,9 @@ static double round_step(double step, enum number_unit unit)
     if (unit == NUMBER_BYTES) {
         return exp2(ceil(log2(step)));
     }
+    if (unit == NUMBER_SHARE && step > 0.2 && step <= 0.25) {
+        return 0.25;
+    }
     double power = pow(10, floor(log10(step)));
     return power * (step <= power ? 1 : step <= 2 * power ? 2 : step <= 5 * power ? 5 : 10);
 }
@@ -169,7 +172,7 @@ static void fit_linear(struct axis *axis)
         if (ticks_have_room(axis) || last - first <= 2) {
             return;
         }
-        step = round_step(step * 1.5, axis->unit);
+        step = round_step(step * 1.1, axis->unit);
     }
 }
 

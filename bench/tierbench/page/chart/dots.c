@@ -133,7 +133,8 @@ static size_t draw_part(const struct layout *layout, enum svg_size size, size_t 
     while (end < chart->n && bottom < HEIGHT_MAX) {
         bottom += row_height(layout, end++, first);
     }
-    svg_begin(layout->page, size, bottom + 4 + AXIS_BELOW, chart->axis.title);
+    svg_begin(layout->page, size, bottom + 4 + AXIS_BELOW,
+              chart->description != NULL ? chart->description : chart->axis.title);
     axis_draw_horizontal(layout->page, &layout->axis, top, bottom + 4, layout->width);
     if (chart->mark_names[0] != NULL) {
         draw_legend(layout);

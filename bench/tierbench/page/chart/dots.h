@@ -18,6 +18,7 @@ struct dot_row {
 
 /* Rows and texts are borrowed. */
 struct dots {
+    const char *description; /* For those who cannot see it; NULL for the title of the axis */
     struct axis axis;
     const struct dot_row *rows;
     size_t n;

@@ -8,7 +8,7 @@
 #include <assert.h>
 #include <math.h>
 
-#define LEADER_WIDTH 22
+#define LEADER_WIDTH 26
 #define KEY_WIDTH    26 /* Of the piece of curve before a name */
 #define MARKS_MAX    13 /* On one curve. Other points show only under the pointer */
 
@@ -152,7 +152,9 @@ static void draw_line(const struct layout *layout, size_t index, double name_y)
     }
     fprintf(page->out, "M%.1f %.1fh%.1f\"/>\n", key_x, name_y, layout->key_width);
     draw_points(layout, line, index);
-    svg_mark(page, key_x + layout->key_width / 2, name_y, line->style.shape, "key", NULL);
+    if (layout->key_width > 0) {
+        svg_mark(page, key_x + layout->key_width / 2, name_y, line->style.shape, "key", NULL);
+    }
     svg_text(page, key_x + layout->key_width + 5, name_y, SVG_START, "name", line->name,
              layout->name_width);
     fputs("</g>\n", page->out);
@@ -163,8 +165,8 @@ static void draw_rule(const struct layout *layout, double name_y)
     double y = axis_position(&layout->y, layout->chart->rule_y), right = layout->x.to;
 
     svg_line(layout->page, layout->x.from, y, right, y, "rule");
-    svg_line(layout->page, right, y, right + LEADER_WIDTH - 4, name_y, "rule");
-    svg_text(layout->page, right + LEADER_WIDTH, name_y, SVG_START, "name",
+    svg_line(layout->page, right, y, right + LEADER_WIDTH, name_y, "rule");
+    svg_text(layout->page, right + LEADER_WIDTH + 5, name_y, SVG_START, "name",
              layout->chart->rule_name, layout->name_width + layout->key_width);
 }
 
@@ -243,7 +245,7 @@ static void draw(struct page *page, const struct lines *chart, enum svg_size siz
     }
     axis_include(&layout.y, chart->rule_name != NULL ? chart->rule_y : NAN);
     layout.name_width = fmin(layout.name_width, wide ? 170 : 84);
-    layout.key_width = wide ? KEY_WIDTH : 10;
+    layout.key_width = chart->n == 1 ? 0 : wide ? KEY_WIDTH : 10;
     axis_fit(&layout.y, bottom, top);
     double left = axis_margin(&layout.y);
     axis_fit(&layout.x, left, width - layout.name_width - layout.key_width - LEADER_WIDTH - 7);

@@ -167,8 +167,8 @@ static void draw_panel(struct page *page, const json_t *const *owners, size_t n,
     enum number_unit unit = measured_unit(id);
     struct dot_row rows[LINES_MAX];
     char names[ROUNDS_DRAWN_MAX][16];
-    struct dots chart = {axis_make(directions[figures[id].better], unit, false), rows,
-                         .bars = !intervals};
+    struct dots chart = {figures[id].words, axis_make(directions[figures[id].better], unit, false),
+                         rows, .bars = !intervals};
 
     for (size_t i = 0; i < json_array_size(rounds) && i < ROUNDS_DRAWN_MAX; i++) {
         snprintf(names[i], sizeof(names[i]), "round %zu", i + 1);

@@ -124,7 +124,7 @@ static void draw_by_capacity(struct page *page, const struct grid *grid, const s
     if (grid->n_capacities == 1) {
         text_format(title, sizeof(title), "%s at %s", subject, capacity_text(grid, 0).text);
     } else {
-        text_format(title, sizeof(title), "%s by capacity", subject);
+        text_format(title, sizeof(title), "%s", subject);
     }
     if (chart != NULL) {
         lines_figure(page, chart, title, explanation);
@@ -273,7 +273,7 @@ static void write_facts(struct page *page, const json_t *root)
         member_fact(page, "Deletions", root, "deletes", NUMBER_COUNT);
     }
     member_fact(page, "Keys", root, "keys", NUMBER_COUNT);
-    member_fact(page, "Size of all keys", root, "unique_bytes", NUMBER_BYTES);
+    member_fact(page, "Distinct data", root, "unique_bytes", NUMBER_BYTES);
     member_fact(page, "Duration", root, "seconds", NUMBER_SECONDS);
     html_fact(page, "Sample", number_text(sample < 1 ? sample : NAN, NUMBER_SHARE).text);
     html_facts_end(page);
@@ -314,12 +314,12 @@ static void write_grid(struct page *page, const struct grid *grid)
         sizes_differ(grid) ? curves_of(page, grid, "byte_miss_ratio", "Byte miss ratio") : NULL;
 
     draw_by_capacity(
-        page, grid, objects, "Miss ratio",
+        page, grid, objects, "Miss ratio by objects",
         "The share of accesses that do not find their key in the cache. Lower is better.");
     if (grid->n_policies > 1) {
         draw_changes(page, grid);
     }
-    draw_by_capacity(page, grid, bytes, "Byte miss ratio",
+    draw_by_capacity(page, grid, bytes, "Miss ratio by bytes",
                      "Each access counts with the size of its object. This ratio decides the "
                      "traffic to the slower store.");
     draw_course(page, grid);

@@ -158,6 +158,10 @@ static void draw(struct page *page, const struct series *series, struct axis y, 
     svg_begin(page, size, bottom + AXIS_BELOW, y.title);
     axis_draw_vertical(page, &y, x.from, x.to, 10, width);
     draw_layers(page, series, &x, &y);
+    for (size_t i = 1; i + 1 < y.n_ticks; i++) {
+        double tick = axis_position(&y, y.ticks[i]);
+        svg_line(page, x.from, tick, x.to, tick, "grid over");
+    }
     axis_draw_horizontal(page, &x, bottom, bottom, width);
     if (y.unit == NUMBER_SHARE && series->n == 1 && level(&series->steps[0], TIERS) == 0) {
         svg_text(page, (x.from + x.to) / 2, (top + bottom) / 2, SVG_MIDDLE, "note",
