@@ -3,6 +3,9 @@
 
 #include "tierbench/page/member.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 static void write_sentences(struct page *page, const json_t *sentences)
 {
     fputs("<ul>\n", page->out);
@@ -47,6 +50,24 @@ static void write_seeds(struct page *page, const json_t *seeds)
     fputs("</dd></div>\n", page->out);
 }
 
+/* Each word is an element, so that a line does not break after the dashes of an option. */
+static void write_command_line(struct page *page, const char *text)
+{
+    char *copy = html_allocate(page, strlen(text) + 1, 1);
+
+    if (copy == NULL) {
+        return;
+    }
+    memcpy(copy, text, strlen(text) + 1);
+    fputs("<code>", page->out);
+    for (char *rest = copy; rest != NULL;) {
+        html_element(page, "span", strsep(&rest, " "));
+        fputs(rest != NULL ? " " : "", page->out);
+    }
+    fputs("</code>", page->out);
+    free(copy);
+}
+
 void about_facts(struct page *page, const json_t *about)
 {
     const json_t *machine = json_object_get(about, "machine");
@@ -58,7 +79,7 @@ void about_facts(struct page *page, const json_t *about)
         return;
     }
     fputs("<div><dt>Command</dt><dd>", page->out);
-    html_element(page, "code", command_line);
+    write_command_line(page, command_line);
     fputs("</dd></div>\n", page->out);
     html_fact(page, "Version", member_text(about, "version"));
     html_fact(page, "Started", member_text(about, "started"));

@@ -142,14 +142,27 @@ bool estimate_has_interval(struct estimate estimate)
     return estimate.low < estimate.high;
 }
 
+struct number estimate_interval_text(struct estimate estimate, enum number_unit unit)
+{
+    struct number low = number_text(estimate.low, unit), high = number_text(estimate.high, unit),
+                  both;
+    size_t digits = strcspn(low.text, NO_BREAK_SPACE "/");
+
+    if (strcmp(low.text + digits, high.text + strcspn(high.text, NO_BREAK_SPACE "/")) == 0) {
+        low.text[digits] = '\0';
+    }
+    text_format(both.text, sizeof(both.text), "%s to %s", low.text, high.text);
+    return both;
+}
+
 struct number estimate_text(struct estimate estimate, enum number_unit unit)
 {
     struct number number = number_text(estimate.mean, unit);
     size_t length = strlen(number.text);
 
     if (estimate_has_interval(estimate)) {
-        text_format(number.text + length, sizeof(number.text) - length, " (%s to %s)",
-                    number_text(estimate.low, unit).text, number_text(estimate.high, unit).text);
+        text_format(number.text + length, sizeof(number.text) - length, " (%s)",
+                    estimate_interval_text(estimate, unit).text);
     }
     return number;
 }

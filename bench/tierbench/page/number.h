@@ -39,7 +39,10 @@ struct estimate estimate_exact(double value);
 
 bool estimate_has_interval(struct estimate estimate);
 
-/* Returns "5.10 % (5.02 % to 5.18 %)", or the mean alone. */
+/* Returns "5.02 to 5.18 %". */
+struct number estimate_interval_text(struct estimate estimate, enum number_unit unit);
+
+/* Returns "5.10 % (5.02 to 5.18 %)", or the mean alone. */
 struct number estimate_text(struct estimate estimate, enum number_unit unit);
 
 #endif

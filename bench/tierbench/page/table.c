@@ -60,9 +60,9 @@ void table_estimate(struct table *table, struct estimate estimate, enum number_u
     int digits = estimate.mean == floor(estimate.mean) ? 17 : 9;
     fprintf(out, "<td%s data-value=\"%.*g\"", best ? " class=\"best\"" : "", digits, estimate.mean);
     if (estimate_has_interval(estimate)) {
-        fprintf(out, " data-low=\"%.9g\" data-high=\"%.9g\">%s <small>%s to %s</small>",
-                estimate.low, estimate.high, number_text(estimate.mean, unit).text,
-                number_text(estimate.low, unit).text, number_text(estimate.high, unit).text);
+        fprintf(out, " data-low=\"%.9g\" data-high=\"%.9g\">%s <small>%s</small>", estimate.low,
+                estimate.high, number_text(estimate.mean, unit).text,
+                estimate_interval_text(estimate, unit).text);
     } else {
         fprintf(out, ">%s", number_text(estimate.mean, unit).text);
     }

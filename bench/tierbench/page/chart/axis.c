@@ -8,7 +8,7 @@
 
 #define LOGARITHMIC_RATIO_MIN 8
 #define SPAN_SHARE_MIN        1e-3 /* Of the values: the texts of closer ticks would be equal */
-#define TICK_GAP_VERTICAL     38
+#define TICK_GAP_VERTICAL     33
 #define TICK_GAP_HORIZONTAL   22 /* Between two texts */
 #define STEPS_MAX             12
 #define ROUNDING              1e-9
@@ -129,7 +129,7 @@ static void widen(struct axis *axis)
     if (axis->least > axis->most || size == 0) {
         axis->least = axis->unit == NUMBER_CHANGE ? -0.01 : 0;
         axis->most = axis->unit == NUMBER_CHANGE ? 0.01 : 1;
-    } else if (axis->most - axis->least < size * SPAN_SHARE_MIN || axis->least < axis->most / 3) {
+    } else if (axis->most - axis->least < size * SPAN_SHARE_MIN || axis->least < axis->most / 5) {
         axis->least = fmin(axis->least, 0);
         axis->most = fmax(axis->most, 0);
     }
@@ -159,7 +159,7 @@ static void fit_linear(struct axis *axis)
     axis->logarithmic = false;
     widen(axis);
     double least = axis->least, most = axis->most;
-    double step = round_step((most - least) / 8, axis->unit);
+    double step = round_step((most - least) / 10, axis->unit);
     for (int i = 0; i < STEPS_MAX; i++) {
         double first = floor(least / step + ROUNDING), last = ceil(most / step - ROUNDING);
         bool tight = axis->tight && last - first > 2;

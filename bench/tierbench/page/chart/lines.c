@@ -8,9 +8,11 @@
 #include <assert.h>
 #include <math.h>
 
-#define LEADER_WIDTH 26
-#define KEY_WIDTH    26 /* Of the piece of curve before a name */
-#define MARKS_MAX    13 /* On one curve. Other points show only under the pointer */
+#define LEADER_WIDTH  26
+#define KEY_WIDTH     26 /* Of the piece of curve before a name */
+#define MARKS_MAX     13 /* On one curve. Other points show only under the pointer */
+#define CROWD         12 /* More curves have fewer marks */
+#define CALLOUT_SHIFT 90 /* To the right, where a falling curve leaves room */
 
 struct layout {
     struct page *page;
@@ -113,7 +115,10 @@ static void draw_band(const struct layout *layout, const struct line *line)
 
 static void draw_points(const struct layout *layout, const struct line *line, size_t index)
 {
-    size_t marks_max = layout->size == SVG_SIZE_WIDE ? MARKS_MAX : MARKS_MAX * 2 / 3;
+    bool crowded = layout->chart->n > CROWD;
+    size_t marks_max = crowded                         ? MARKS_MAX / 2
+                       : layout->size == SVG_SIZE_WIDE ? MARKS_MAX
+                                                       : MARKS_MAX * 2 / 3;
     size_t stride = (line->n + marks_max - 1) / marks_max;
 
     for (size_t i = 0; i < line->n; i++) {
@@ -207,20 +212,20 @@ static void draw_callouts(const struct layout *layout)
     double width = 0, room = svg_width(layout->size) - layout->x.from, top = layout->y.to;
 
     for (size_t i = 0; i < chart->n_callouts; i++) {
-        places[i] = (struct svg_place){axis_position(&layout->x, chart->callouts[i].x), 0, i};
+        places[i] = (struct svg_place){
+            axis_position(&layout->x, chart->callouts[i].x) + CALLOUT_SHIFT, 0, i};
         width = fmax(width, fmax(svg_text_width(chart->callouts[i].name) * 1.1,
                                  svg_text_width(chart->callouts[i].detail)));
     }
-    width = fmin(width + 14, room / LINES_CALLOUTS_MAX);
+    width = fmin(width + 14, room / fmax(1, (double)chart->n_callouts));
     svg_spread(places, chart->n_callouts, width, layout->x.from + width / 2,
                layout->x.from + room - width / 2);
     for (size_t i = 0; i < chart->n_callouts; i++) {
         const struct callout *callout = &chart->callouts[places[i].index];
-        double x = places[i].wanted, y = axis_position(&layout->y, callout->y);
-        fprintf(
-            page->out,
-            "<g class=\"callout %s\"><path class=\"leader\" d=\"M%.1f %.1fV%.1fL%.1f %.1f\"/>\n",
-            callout->style.classes, x, y, top - 2, places[i].given, top - 14);
+        double x = axis_position(&layout->x, callout->x), y = axis_position(&layout->y, callout->y);
+        fprintf(page->out,
+                "<g class=\"callout %s\"><path class=\"leader\" d=\"M%.1f %.1fL%.1f %.1f\"/>\n",
+                callout->style.classes, x, y, places[i].given, top - 14);
         svg_mark(page, x, y, callout->style.shape, "mark", callout->detail);
         svg_text(page, places[i].given, top - 24 - SVG_LINE, SVG_MIDDLE, "strong", callout->name,
                  width);
@@ -292,8 +297,8 @@ void lines_figure(struct page *page, const struct lines *chart, const char *titl
     }
     text_format(text, sizeof(text), "%s%s", explanation,
                 !lines_have_intervals(chart) ? ""
-                : bars                       ? " Whiskers show 95 % confidence intervals."
-                                             : " Bands show 95 % confidence intervals.");
+                : bars                       ? " Whiskers show 95\u00a0% confidence intervals."
+                                             : " Bands show 95\u00a0% confidence intervals.");
     html_figure_begin(page, title, text);
     if (bars) {
         draw_as_bars(page, chart);

@@ -8,6 +8,8 @@
 #define LINES_MAX          32
 #define LINES_POINTS_MAX   128
 #define LINES_CALLOUTS_MAX 2
+#define LINES_COLUMNS_MAX                                                                          \
+    10 /* With more curves and more points, a table has a row for each point */
 
 struct point {
     double x;

@@ -4,8 +4,6 @@
 
 #include "tierbench/page/table.h"
 
-#define COLUMNS_MAX 10
-
 static bool lines_share_x(const struct lines *chart)
 {
     for (size_t i = 1; i < chart->n; i++) {
@@ -85,9 +83,9 @@ void lines_table(struct page *page, const struct lines *chart, const char *title
         title != NULL ? table_begin(page, title, false) : table_begin_numbers(page);
     bool shared = lines_share_x(chart);
 
-    if (shared && chart->lines[0].n <= COLUMNS_MAX && chart->n > 1) {
+    if (shared && chart->lines[0].n <= LINES_COLUMNS_MAX && chart->n > 1) {
         write_row_for_each_line(&table, chart);
-    } else if (shared && chart->n <= COLUMNS_MAX) {
+    } else if (shared && chart->n <= LINES_COLUMNS_MAX) {
         write_row_for_each_x(&table, chart);
     } else {
         write_row_for_each_point(&table, chart);

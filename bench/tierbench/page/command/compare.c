@@ -159,7 +159,8 @@ static void draw(struct page *page, const struct row *rows, size_t n, bool all)
                 all ? "" : " The figure shows only the largest differences, the real ones first.");
     html_figure_begin(page, "How B differs from A", explanation);
     dots_draw(page, &chart, false);
-    write_table(table_begin_numbers(page), rows, n);
+    write_table(all ? table_begin(page, "All differences", false) : table_begin_numbers(page), rows,
+                n);
     html_figure_end(page);
 }
 

@@ -189,30 +189,10 @@ static void draw_changes(struct page *page, const struct grid *grid)
     free(chart);
 }
 
-/* Returns the capacity at which the policies differ most; the middle one if they do not differ. */
-static size_t telling_capacity(const struct grid *grid)
-{
-    size_t chosen = grid->n_capacities / 2;
-    double widest = 0;
-
-    for (size_t c = 0; c < grid->n_capacities; c++) {
-        double least = NAN, most = NAN;
-        for (size_t p = 0; p < grid->n_policies; p++) {
-            least = fmin(least, member_number(grid->cells[p][c], "miss_ratio"));
-            most = fmax(most, member_number(grid->cells[p][c], "miss_ratio"));
-        }
-        if (most - least > widest) {
-            widest = most - least;
-            chosen = c;
-        }
-    }
-    return chosen;
-}
-
 static void draw_course(struct page *page, const struct grid *grid)
 {
     const json_t *parts = json_object_get(grid->root, "parts");
-    size_t n = json_array_size(parts), c = telling_capacity(grid);
+    size_t n = json_array_size(parts), c = grid->n_capacities / 2;
     bool timed = strcmp(member_text(grid->root, "parts_unit"), "seconds") == 0;
     bool hours = timed && member_value(json_array_get(parts, n - 1)) >= 3 * SECONDS_IN_HOUR;
     struct axis x = hours   ? axis_make("Hours of the trace", NUMBER_PLAIN, false)
@@ -236,11 +216,9 @@ static void draw_course(struct page *page, const struct grid *grid)
     }
     axis_include(&chart->x, 0);
     text_format(explanation, sizeof(explanation),
-                "At %s%s. Each point covers the requests since the point before it. The cache "
+                "At %s. Each point covers the requests since the point before it. The cache "
                 "begins empty.",
-                capacity_text(grid, c).text,
-                grid->n_policies > 1 && grid->n_capacities > 1 ? ", where the policies differ most"
-                                                               : "");
+                capacity_text(grid, c).text);
     lines_figure(page, chart, "Miss ratio over the course of the trace", explanation);
     free(chart);
 }
@@ -324,7 +302,8 @@ static void write_grid(struct page *page, const struct grid *grid)
                      "traffic to the slower store.");
     draw_course(page, grid);
     html_element(page, "h2", "Tables");
-    if (objects != NULL) {
+    if (objects != NULL &&
+        (grid->n_policies <= LINES_COLUMNS_MAX || grid->n_capacities <= LINES_COLUMNS_MAX)) {
         lines_table(page, objects,
                     grid->n_policies > 1 ? "Miss ratio, with the lowest at each capacity in bold"
                                          : "Miss ratio");

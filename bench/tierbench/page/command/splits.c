@@ -35,10 +35,15 @@ static bool is_known(const json_t *split)
     return !isnan(member_number(split, "cost") + member_number(split, "latency_us"));
 }
 
+static bool is_feasible(const json_t *splits)
+{
+    return !json_is_false(json_object_get(splits, "feasible"));
+}
+
 /* If no split meets the target, "cheapest" is the one that comes nearest. */
 static const char *name_of_chosen(const json_t *splits)
 {
-    return json_is_false(json_object_get(splits, "feasible")) ? "nearest" : "cheapest";
+    return is_feasible(splits) ? "cheapest" : "nearest";
 }
 
 static void add_callout(struct lines *chart, const json_t *split, const char *name,
@@ -61,6 +66,9 @@ static void add_callout(struct lines *chart, const json_t *split, const char *na
 static void fill(struct lines *chart, const json_t *splits)
 {
     const json_t *frontier = json_object_get(splits, "frontier");
+    const json_t *measured = json_object_get(splits, "measured"),
+                 *cheapest = json_object_get(splits, "cheapest");
+    bool same = is_feasible(splits) && json_equal(measured, cheapest);
     size_t n = json_array_size(frontier), drawn = n < LINES_POINTS_MAX ? n : LINES_POINTS_MAX;
 
     chart->n = chart->n_callouts = 0;
@@ -70,9 +78,11 @@ static void fill(struct lines *chart, const json_t *splits)
         lines_add_point(chart, member_number(split, "cost"),
                         estimate_exact(member_number(split, "latency_us")));
     }
-    add_callout(chart, json_object_get(splits, "measured"), "measured",
-                (struct svg_style){"colour1", SVG_SQUARE});
-    add_callout(chart, json_object_get(splits, "cheapest"), name_of_chosen(splits),
+    if (!same) {
+        add_callout(chart, measured, "sizes of this run",
+                    (struct svg_style){"colour1", SVG_SQUARE});
+    }
+    add_callout(chart, cheapest, same ? "cheapest: the sizes of this run" : name_of_chosen(splits),
                 (struct svg_style){"colour2", SVG_DIAMOND});
     chart->rule_y = member_number(splits, "target_us");
     chart->rule_name = isnan(chart->rule_y) ? NULL : "target";
@@ -94,7 +104,7 @@ static void spell_out_split(struct page *page, const char *opening, const json_t
 static void spell_out(struct page *page, const json_t *splits)
 {
     const json_t *cheapest = json_object_get(splits, "cheapest");
-    bool feasible = !json_is_false(json_object_get(splits, "feasible"));
+    bool feasible = is_feasible(splits);
     struct number target = number_text(member_number(splits, "target_us"), NUMBER_MICROSECONDS);
     double in_memory = member_number(splits, "memory_cost");
 
@@ -137,7 +147,7 @@ static void write_table(struct page *page, const json_t *const *policies, size_t
     for (size_t p = 0; p < n; p++) {
         const json_t *splits = splits_of(policies[p]),
                      *frontier = json_object_get(splits, "frontier");
-        write_row(&table, policies[p], "measured", json_object_get(splits, "measured"));
+        write_row(&table, policies[p], "this run", json_object_get(splits, "measured"));
         write_row(&table, policies[p], name_of_chosen(splits), json_object_get(splits, "cheapest"));
         for (size_t i = 0; i < json_array_size(frontier); i++) {
             write_row(&table, policies[p], "frontier", json_array_get(frontier, i));
