@@ -116,6 +116,6 @@ void about_method(struct page *page, const json_t *results)
     about_facts(page, json_object_get(results, "about"));
     fputs("</dl>\n<script type=\"application/json\" id=\"results\">", page->out);
     page->out_of_memory |= json_dump_callback(results, write_json, page->out,
-                                              JSON_COMPACT | JSON_REAL_PRECISION(15)) != 0;
+                                              JSON_COMPACT | JSON_REAL_PRECISION(9)) != 0;
     fputs("</script></section>\n", page->out);
 }
