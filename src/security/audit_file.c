@@ -2,6 +2,7 @@
 #include "security/audit_file.h"
 
 #include "base/clock.h"
+#include "base/file_thread.h"
 #include "base/log.h"
 #include "base/metrics.h"
 
@@ -19,7 +20,6 @@
 #define GATHER_MS         10
 #define SYNC_MS           1000
 #define RETRY_MS          1000
-#define CLOSE_MS          1000
 
 struct waiting {
     struct waiting *next;
@@ -29,12 +29,8 @@ struct waiting {
 };
 
 struct audit_file {
-    char *path; /* NULL: standard output */
-    pthread_t thread;
-
-    pthread_mutex_t mutex; /* For the following */
-    pthread_cond_t changed;
-    bool stopping, stopped, abandoned;
+    char *path;                /* NULL: standard output */
+    struct file_thread thread; /* Its mutex is for the following */
     struct waiting *first, **end;
     size_t bytes; /* With those that the thread has taken */
     uint64_t lost;
@@ -82,9 +78,7 @@ static void file_sync(struct audit_file *file)
 
 static void rotation_follow(struct audit_file *file)
 {
-    struct stat named, own;
-    if (file->path == NULL || (stat(file->path, &named) == 0 && fstat(file->fd, &own) == 0 &&
-                               named.st_ino == own.st_ino && named.st_dev == own.st_dev)) {
+    if (file->path == NULL || !file_was_rotated(file->path, file->fd)) {
         return;
     }
     const int fd = path_open(file->path);
@@ -96,18 +90,6 @@ static void rotation_follow(struct audit_file *file)
 }
 
 /* ---- The thread ---- */
-
-/* False: the thread is to stop. */
-static bool pause_for(struct audit_file *file, uint64_t ms)
-{
-    const struct timespec until = clock_deadline(ms);
-    pthread_mutex_lock(&file->mutex);
-    while (!file->stopping && pthread_cond_timedwait(&file->changed, &file->mutex, &until) == 0) {
-    }
-    const bool goes_on = !file->stopping;
-    pthread_mutex_unlock(&file->mutex);
-    return goes_on;
-}
 
 static void text_write(struct audit_file *file, const char *text, size_t n)
 {
@@ -122,7 +104,8 @@ static void text_write(struct audit_file *file, const char *text, size_t n)
         if (written >= 0) {
             text += written;
             n -= (size_t)written;
-        } else if (!pause_for(file, error == EINTR || error == EAGAIN ? GATHER_MS : RETRY_MS)) {
+        } else if (!file_thread_pause(&file->thread,
+                                      error == EINTR || error == EAGAIN ? GATHER_MS : RETRY_MS)) {
             return;
         }
     }
@@ -160,20 +143,19 @@ static struct waiting *piece_write(struct audit_file *file, struct waiting *wait
     }
     free(text);
     metrics_add(METRIC_AUDIT_LOST, failed);
-    pthread_mutex_lock(&file->mutex);
+    pthread_mutex_lock(&file->thread.mutex);
     file->bytes -= bytes;
     file->lost += failed;
-    pthread_mutex_unlock(&file->mutex);
+    pthread_mutex_unlock(&file->thread.mutex);
     return waiting;
 }
 
-static void file_free(struct audit_file *file)
+static void file_free(void *owner)
 {
+    struct audit_file *file = owner;
     if (file->path != NULL && file->fd >= 0) {
         close(file->fd);
     }
-    pthread_cond_destroy(&file->changed);
-    pthread_mutex_destroy(&file->mutex);
     free(file->path);
     free(file);
 }
@@ -182,24 +164,23 @@ static void file_free(struct audit_file *file)
 static bool events_take(struct audit_file *file, struct waiting **ret_events, uint64_t *ret_lost)
 {
     const struct timespec until = clock_deadline(SYNC_MS);
-    pthread_mutex_lock(&file->mutex);
-    if (file->first == NULL && !file->stopping) {
-        pthread_cond_timedwait(&file->changed, &file->mutex, &until);
+    pthread_mutex_lock(&file->thread.mutex);
+    if (file->first == NULL && !file->thread.stopping) {
+        pthread_cond_timedwait(&file->thread.changed, &file->thread.mutex, &until);
     }
     *ret_events = file->first;
     *ret_lost = file->lost;
     file->first = NULL;
     file->end = &file->first;
     file->lost = 0;
-    const bool goes_on = !file->stopping;
-    pthread_mutex_unlock(&file->mutex);
+    const bool goes_on = !file->thread.stopping;
+    pthread_mutex_unlock(&file->thread.mutex);
     return goes_on;
 }
 
-static void *file_run(void *argument)
+static void file_run(void *owner)
 {
-    struct audit_file *file = argument;
-    pthread_setname_np(pthread_self(), "audit");
+    struct audit_file *file = owner;
     for (bool goes_on = true; goes_on;) {
         struct waiting *events;
         uint64_t lost;
@@ -213,17 +194,8 @@ static void *file_run(void *argument)
         if (!goes_on || clock_now_ms() >= file->unsynced_ms + SYNC_MS) {
             file_sync(file);
         }
-        pause_for(file, GATHER_MS);
+        file_thread_pause(&file->thread, GATHER_MS);
     }
-    pthread_mutex_lock(&file->mutex);
-    file->stopped = true;
-    const bool abandoned = file->abandoned;
-    pthread_cond_broadcast(&file->changed);
-    pthread_mutex_unlock(&file->mutex);
-    if (abandoned) {
-        file_free(file);
-    }
-    return NULL;
 }
 
 /* ---- Other threads ---- */
@@ -244,11 +216,11 @@ void audit_file_put(struct audit_file *file, const struct audit_event *event)
             at += text->n;
         }
     }
-    pthread_mutex_lock(&file->mutex);
+    pthread_mutex_lock(&file->thread.mutex);
     const bool fits = waiting != NULL && file->bytes + bytes <= WAITING_BYTES_MAX;
     if (fits) {
         if (file->first == NULL) {
-            pthread_cond_broadcast(&file->changed);
+            pthread_cond_broadcast(&file->thread.changed);
         }
         *file->end = waiting;
         file->end = &waiting->next;
@@ -256,7 +228,7 @@ void audit_file_put(struct audit_file *file, const struct audit_event *event)
     } else {
         file->lost++;
     }
-    pthread_mutex_unlock(&file->mutex);
+    pthread_mutex_unlock(&file->thread.mutex);
     if (!fits) {
         metrics_add(METRIC_AUDIT_LOST, 1);
         free(waiting);
@@ -271,13 +243,13 @@ int audit_file_open(const char *path, struct audit_file **ret_file, struct audit
     }
     const bool is_output = strcmp(path, "-") == 0;
     file->end = &file->first;
-    pthread_mutex_init(&file->mutex, NULL);
-    clock_condition_init(&file->changed);
+    file->thread =
+        (struct file_thread){.name = "audit", .run = file_run, .release = file_free, .owner = file};
     file->path = is_output ? NULL : strdup(path);
     file->fd = is_output ? STDOUT_FILENO : file->path != NULL ? path_open(path) : -1;
-    int error = file->fd < 0 || (!is_output && tail_read(file->fd, ret_last) != 0) ? errno : 0;
-    error = error == 0 ? pthread_create(&file->thread, NULL, file_run, file) : error;
-    if (error != 0) {
+    if (file->fd < 0 || (!is_output && tail_read(file->fd, ret_last) != 0) ||
+        file_thread_start(&file->thread) != 0) {
+        const int error = errno;
         file_free(file);
         errno = error;
         return -1;
@@ -288,19 +260,5 @@ int audit_file_open(const char *path, struct audit_file **ret_file, struct audit
 
 void audit_file_close(struct audit_file *file)
 {
-    const struct timespec until = clock_deadline(CLOSE_MS);
-    const pthread_t thread = file->thread;
-    pthread_mutex_lock(&file->mutex);
-    file->stopping = true;
-    pthread_cond_broadcast(&file->changed);
-    while (!file->stopped && pthread_cond_timedwait(&file->changed, &file->mutex, &until) == 0) {
-    }
-    const bool abandoned = file->abandoned = !file->stopped;
-    pthread_mutex_unlock(&file->mutex);
-    if (abandoned) {
-        pthread_detach(thread);
-        return;
-    }
-    pthread_join(thread, NULL);
-    file_free(file);
+    file_thread_stop(&file->thread);
 }
