@@ -21,9 +21,10 @@ tierkv_module(naming Threads::Threads PkgConfig::TIERKV_XXHASH)
 tierkv_module(grants Threads::Threads PkgConfig::TIERKV_JANSSON)
 tierkv_module(security tierkv_base tierkv_grants tierkv_naming tierkv_command PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ARGON2
               PkgConfig::TIERKV_XXHASH)
+tierkv_module(access_trace tierkv_base PkgConfig::TIERKV_OPENSSL)
 tierkv_module(state tierkv_grants tierkv_naming tierkv_command tierkv_tiers)
 tierkv_module(history tierkv_base tierkv_log tierkv_state tierkv_command PkgConfig::TIERKV_XXHASH)
-tierkv_module(raft tierkv_base tierkv_security tierkv_log tierkv_history tierkv_state tierkv_command tierkv_tiers PkgConfig::TIERKV_XXHASH
+tierkv_module(raft tierkv_access_trace tierkv_base tierkv_security tierkv_log tierkv_history tierkv_state tierkv_command tierkv_tiers PkgConfig::TIERKV_XXHASH
               PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV PkgConfig::TIERKV_JANSSON)
 tierkv_module(backup PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 tierkv_module(watch tierkv_base tierkv_tiers)

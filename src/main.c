@@ -8,6 +8,7 @@
  * once with status 1: what was acknowledged is in the logs of a majority, and
  * flushing once more might make things worse. The first SIGTERM or SIGINT
  * drains, a second one ends the process at once. */
+#include "access_trace/trace.h"
 #include "api/etcd/call.h"
 #include "api/etcd/rpc.h"
 #include "api/routes.h"
@@ -25,6 +26,7 @@
 #include "node/listen.h"
 #include "node/protection.h"
 #include "node/restore.h"
+#include "node/tracing.h"
 #include "raft/replica.h"
 #include "storage/backups.h"
 #include "storage/storage.h"
@@ -65,6 +67,7 @@ struct node {
     bool datadir_opened;
     bool restored; /* This process has looked after the setting `restore` */
     uint64_t restored_cluster_id;
+    struct access_trace *trace; /* Stays open while the node starts anew; NULL: there is none */
     struct storage storage;
     struct backups *backups;
     struct replica *replica;
@@ -163,6 +166,15 @@ static int directory_open(struct node *node)
     return protection_store(&node->protection, config, error_text, sizeof(error_text)) == 0
                ? 0
                : fail_start("data directory not opened", error_text);
+}
+
+static int trace_open(struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    return node->trace != NULL || tracing_open(&node->config, &node->datadir, &node->trace,
+                                               error_text, sizeof(error_text)) == 0
+               ? 0
+               : fail_start("access trace not opened", error_text);
 }
 
 /* The settings that are lists of numbers. The configuration has checked them. */
@@ -338,6 +350,7 @@ static int replica_open(struct node *node)
         .history_age_ms = config->history_age,
         .tiers = node->storage.tiers,
         .audit = node->protection.audit,
+        .trace = node->trace,
         .tls = node->protection.tls,
         .transfer_bytes_per_second_max = config->transfer_bytes_per_second_max,
         .log_retained_bytes = config->log_retained_bytes,
@@ -401,6 +414,7 @@ static int http_open(struct node *node)
         .trusts_all = node->protection.trusts_all,
         .login_ttl_ms = config->login_ttl,
         .audit = node->protection.audit,
+        .trace = node->trace,
         .feed = node->feed,
         .naming = replica_naming(node->replica),
         .replica = node->replica,
@@ -446,9 +460,9 @@ static int node_open(struct node *node)
 {
     memory_share(node);
     if (figures_read(node) != 0 || descriptors_open(node) != 0 || directory_open(node) != 0 ||
-        ports_open(node) != 0 || tiers_open_by_settings(node) != 0 || replica_open(node) != 0 ||
-        backups_open_for(node) != 0 || http_open(node) != 0 || dns_open(node) != 0 ||
-        joining_open(node) != 0) {
+        ports_open(node) != 0 || trace_open(node) != 0 || tiers_open_by_settings(node) != 0 ||
+        replica_open(node) != 0 || backups_open_for(node) != 0 || http_open(node) != 0 ||
+        dns_open(node) != 0 || joining_open(node) != 0) {
         return -1;
     }
     log_info("ready", LOG_TEXT("http", node->addresses.http.listen),
@@ -549,6 +563,7 @@ int main(int argc, char **argv)
     signals_open();
     log_start();
     int result = node_run(&node, argc, argv);
+    access_trace_close(node.trace);
     if (result == 0) {
         log_info("stopped");
     }

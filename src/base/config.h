@@ -28,18 +28,21 @@ enum config_source {
     CONFIG_FROM_FLAG
 };
 
+#define CONFIG_FRACTION_WHOLE 1000000
+
 /* After config_load no text is NULL. */
 struct config {
-#define CONFIG_FIELD_text(field)    char *field;
-#define CONFIG_FIELD_list(field)    char *field;
-#define CONFIG_FIELD_figures(field) char *field;
-#define CONFIG_FIELD_choice(field)  char *field;
-#define CONFIG_FIELD_u64(field)     uint64_t field;
-#define CONFIG_FIELD_bytes(field)   uint64_t field;
-#define CONFIG_FIELD_share(field)   uint64_t field; /* 0: auto */
-#define CONFIG_FIELD_ms(field)      uint64_t field; /* In milliseconds */
-#define CONFIG_FIELD_flag(field)    bool field;
-#define X(type, field, ...)         CONFIG_FIELD_##type(field)
+#define CONFIG_FIELD_text(field)     char *field;
+#define CONFIG_FIELD_list(field)     char *field;
+#define CONFIG_FIELD_figures(field)  char *field;
+#define CONFIG_FIELD_choice(field)   char *field;
+#define CONFIG_FIELD_u64(field)      uint64_t field;
+#define CONFIG_FIELD_bytes(field)    uint64_t field;
+#define CONFIG_FIELD_share(field)    uint64_t field; /* 0: auto */
+#define CONFIG_FIELD_ms(field)       uint64_t field; /* In milliseconds */
+#define CONFIG_FIELD_fraction(field) uint64_t field; /* In millionths */
+#define CONFIG_FIELD_flag(field)     bool field;
+#define X(type, field, ...)          CONFIG_FIELD_##type(field)
     CONFIG_TABLE(X)
 #undef X
     enum config_source sources[CONFIG_SETTINGS_N];

@@ -206,6 +206,14 @@ static int tls_check(struct config_objection *objection, const struct config *co
     return 0;
 }
 
+static int trace_check(struct config_objection *objection, const struct config *config)
+{
+    if (*config->access_trace != '\0' && strcmp(config->access_trace, config->audit_log) == 0) {
+        return refuse(objection, CONFIG_SETTING_access_trace, "must not be the file of audit_log");
+    }
+    return folder_check(objection, CONFIG_SETTING_access_trace, config->access_trace);
+}
+
 int config_check(const struct config *config, struct config_objection *ret_objection)
 {
     struct config_objection *objection = ret_objection;
@@ -230,7 +238,7 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                       (unsigned long long)config->election_timeout);
     }
     if (tls_check(objection, config) != 0 || writes_check(objection, config) != 0 ||
-        latencies_check(objection, config) != 0) {
+        latencies_check(objection, config) != 0 || trace_check(objection, config) != 0) {
         return -1;
     }
     if (strcmp(config->policy, "auto") == 0 && !config->curve) {

@@ -1,4 +1,4 @@
-/* See config_number.h. All arithmetic is in whole numbers. */
+/* See config_number.h. Reading needs only whole numbers. */
 #include "base/config_number.h"
 
 #include <ctype.h>
@@ -178,8 +178,24 @@ static void blanks_skip(const char **at)
     }
 }
 
+static bool fraction_parse(const char *at, uint64_t *ret_millionths)
+{
+    struct decimal decimal;
+    blanks_skip(&at);
+    if (!decimal_take(&at, &decimal)) {
+        return false;
+    }
+    blanks_skip(&at);
+    const bool is_percent = strcmp(at, "%") == 0;
+    return (is_percent || *at == '\0') &&
+           decimal_scale(&decimal, CONFIG_FRACTION_WHOLE / (is_percent ? 100 : 1), ret_millionths);
+}
+
 bool config_number_parse(enum config_type type, const char *text, uint64_t *ret_number)
 {
+    if (type == CONFIG_TYPE_fraction) {
+        return fraction_parse(text, ret_number);
+    }
     uint64_t sum = 0;
     const char *at = text;
     blanks_skip(&at);
@@ -209,9 +225,23 @@ bool config_number_parse(enum config_type type, const char *text, uint64_t *ret_
 
 /* --------------------------------------------------------------------------------------- write */
 
+static void fraction_format(uint64_t millionths, char ret_text[static CONFIG_VALUE_TEXT_BYTES])
+{
+    int decimals = DIGITS_BEHIND_POINT_MAX;
+    for (uint64_t rest = millionths; decimals > 0 && rest % 10 == 0; rest /= 10) {
+        decimals--;
+    }
+    snprintf(ret_text, CONFIG_VALUE_TEXT_BYTES, "%.*f", decimals,
+             (double)millionths / CONFIG_FRACTION_WHOLE);
+}
+
 void config_number_format(enum config_type type, uint64_t number,
                           char ret_text[static CONFIG_VALUE_TEXT_BYTES])
 {
+    if (type == CONFIG_TYPE_fraction) {
+        fraction_format(number, ret_text);
+        return;
+    }
     const struct unit *unit = units_of(type);
     while (unit->factor > 1 && (number == 0 || number % unit->factor != 0)) {
         unit++;

@@ -7,6 +7,7 @@
  *           least and most bound the length.
  *           u64: a plain number. bytes: takes KiB, MiB, GiB, TiB. ms: takes ms, s, m, h, d.
  *           share: as bytes, or auto: a share of memory_bytes.
+ *           fraction: 0.01 or 1%; least and most are millionths.
  *           flag: true or false. choice: the help begins with the choices in braces.
  * group     One of CONFIG_GROUPS. Settings of one group stand together.
  * audience  MAIN: --help shows it. MORE: only --help-all does.
@@ -232,6 +233,15 @@
       "Use debug to look into a problem.")                                                         \
     X(choice, log_format, "logfmt", 0, 0, LOGGING, MAIN, "{logfmt,json} Format of log lines.",     \
       "Use json if your log system reads JSON.")                                                   \
+    X(text, access_trace, "", 0, 4096, LOGGING, MAIN,                                              \
+      "File that gets this node's reads and writes with hashed keys, for tierbench.",              \
+      "Set it to compare policies and sizes of tiers on your own load.")                           \
+    X(fraction, access_trace_sample, "1", 1, 1000000, LOGGING, MORE,                               \
+      "Share of the keys that access-trace follows, such as 0.01 or 1%.",                          \
+      "Lower it on a busy node, so that the file covers more time.")                               \
+    X(bytes, access_trace_bytes_max, "1GiB", 4096, 1125899906842624, LOGGING, MORE,                \
+      "Size at which access-trace pauses until its file is renamed or removed.",                   \
+      "Raise it for a longer trace: a request takes about 42 bytes.")                              \
     X(u64, http_loops, "0", 0, 256, EXPERT, MORE,                                                  \
       "Threads that serve clients; 0 means one for each core.",                                    \
       "Lower it if other programs share the machine.")                                             \

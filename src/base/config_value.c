@@ -189,6 +189,7 @@ bool config_value_set(struct config *config, const struct config_row *row, const
     case CONFIG_TYPE_u64:
     case CONFIG_TYPE_bytes:
     case CONFIG_TYPE_ms:
+    case CONFIG_TYPE_fraction:
         set = number_set(field_of(config, row), row, trimmed);
         break;
     case CONFIG_TYPE_share:
@@ -279,6 +280,7 @@ void config_value_print(const struct config *config, const struct config_row *ro
     case CONFIG_TYPE_u64:
     case CONFIG_TYPE_bytes:
     case CONFIG_TYPE_ms:
+    case CONFIG_TYPE_fraction:
         config_number_format(row->type, *number, digits);
         fputs(digits, out);
         break;
@@ -315,6 +317,7 @@ void config_value_range(const struct config_row *row, char *ret_text, size_t tex
     case CONFIG_TYPE_bytes:
     case CONFIG_TYPE_share:
     case CONFIG_TYPE_ms:
+    case CONFIG_TYPE_fraction:
         config_number_format(row->type, row->least, least);
         config_number_format(row->type, row->most, most);
         snprintf(ret_text, text_size, "%s to %s", least, most);
@@ -352,6 +355,9 @@ void config_value_allowed(const struct config_row *row, char *ret_text, size_t t
         break;
     case CONFIG_TYPE_ms:
         snprintf(ret_text, text_size, "a time from %s", range);
+        break;
+    case CONFIG_TYPE_fraction:
+        snprintf(ret_text, text_size, "a share from %s, such as 0.01 or 1%%", range);
         break;
     }
 }

@@ -12,6 +12,7 @@ enum config_type {
     CONFIG_TYPE_bytes,
     CONFIG_TYPE_share,
     CONFIG_TYPE_ms,
+    CONFIG_TYPE_fraction,
     CONFIG_TYPE_flag,
     CONFIG_TYPE_choice
 };

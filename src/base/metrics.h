@@ -53,6 +53,8 @@
     X(METRIC_LOGINS_WRONG, "tierkv_logins_total{result=\"wrong\"}", "Passwords checked")           \
     X(METRIC_LOGINS_SLOWED, "tierkv_logins_total{result=\"slowed\"}", "Passwords checked")         \
     X(METRIC_AUDIT_LOST, "tierkv_audit_lines_lost_total", "Lines that the audit log has not got")  \
+    X(METRIC_ACCESS_TRACE_LOST, "tierkv_access_trace_lost_total",                                  \
+      "Requests for sampled keys that the access trace has not got")                               \
     X(METRIC_TLS_RELOADS_OK, "tierkv_tls_reloads_total{result=\"ok\"}", METRIC_RELOADS_HELP)       \
     X(METRIC_TLS_RELOADS_FAILED, "tierkv_tls_reloads_total{result=\"failed\"}",                    \
       METRIC_RELOADS_HELP)                                                                         \

@@ -3,6 +3,7 @@
  * long. At the end it drains the connections. */
 #include "http/loop.h"
 
+#include "access_trace/trace.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -427,6 +428,11 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
         snprintf(error_text, error_text_size, "reader of the tiers: %s", tiers_strerror(rv));
         goto fail;
     }
+    if (server->options.trace != NULL &&
+        (loop->trace = access_lane_open(server->options.trace)) == NULL) {
+        snprintf(error_text, error_text_size, "access trace: out of memory");
+        goto fail;
+    }
     loop->inbox = inbox_new();
     loop->passwords = inbox_new();
     if (loop->inbox == NULL || loop->passwords == NULL ||
@@ -480,6 +486,7 @@ void loop_close(struct loop *loop)
     }
     free(loop->spare);
     grpc_close(loop);
+    access_lane_close(loop->trace);
     linger_end_all(loop);
     tls_socket_room_free(loop->handshakes.room);
     h2o_context_dispose(&loop->context);

@@ -20,6 +20,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+struct access_lane;
 struct grpc_front;
 struct request;
 struct grpc_session;
@@ -98,7 +99,8 @@ struct loop {
     struct inbox *passwords; /* For passwords.c */
     struct grants *grants;   /* See loop_grants() */
     struct tiers_reader *reader;
-    unsigned reads_begun; /* May overflow */
+    struct access_lane *trace; /* NULL: reads are not traced */
+    unsigned reads_begun;      /* May overflow */
     struct connection *connections;
     struct {
         struct lingering *oldest, *newest;

@@ -1,6 +1,7 @@
 /* See request.h. */
 #include "http/request.h"
 
+#include "access_trace/trace.h"
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "http/api.h"
@@ -396,6 +397,16 @@ static enum metrics_histogram latency_of(const struct loop *loop)
     return histograms[tiers_reader_tier(loop->reader)];
 }
 
+/* Every read of one key ends here, once, whichever API has asked. A read that failed is no access. */
+static void read_trace(const struct request *request, int status, const struct tiers_record *record)
+{
+    if (status == 0) {
+        access_lane_hit(request->loop->trace, record);
+    } else if (status == TIERS_NOT_FOUND) {
+        access_lane_miss(request->loop->trace, request->key, request->key_len);
+    }
+}
+
 static void request_answer(struct request *request, int status, const struct tiers_record *record)
 {
     struct loop *loop = request->loop;
@@ -418,6 +429,9 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
     if (request->waits) {
         if (status == 0) {
             metrics_observe(latency_of(request->loop), clock_now_us() - request->read_us);
+        }
+        if (request->loop->trace != NULL) {
+            read_trace(request, status, record);
         }
         request_answer(request, status, record);
     } else if (record != NULL) {
@@ -445,6 +459,9 @@ static int read_start(struct request *request, const struct tiers_record **ret_r
                               &request->read, ret_record);
     if (timed && status == 0) {
         metrics_observe_many(latency_of(loop), clock_now_us() - began_us, TIMED_STRIDE);
+    }
+    if (loop->trace != NULL) {
+        read_trace(request, status, *ret_record);
     }
     return status;
 }

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct access_trace;
 struct audit;
 struct backups;
 struct grants_registry;
@@ -53,6 +54,7 @@ struct http_server_options {
     bool trusts_all; /* Until there are users, clients on other machines may do everything, too */
     uint64_t login_ttl_ms;
     struct audit *audit;                    /* Borrowed; NULL: there is no trail */
+    struct access_trace *trace;             /* Borrowed; NULL: reads are not traced */
     struct replica *replica;                /* Borrowed */
     struct tiers *tiers;                    /* Borrowed */
     struct feed *feed;                      /* Borrowed; with a port for each loop */

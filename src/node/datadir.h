@@ -4,6 +4,7 @@
  *   DIR/node                identity (src/raft)
  *   DIR/exposure            the node listens beyond loopback only with TLS (protection.h)
  *   DIR/restore             from which backup the data comes (restore.h)
+ *   DIR/trace-secret        hashes the keys of the access trace (tracing.h)
  *   DIR/log/                Raft's log
  *   DIR/raft/               the log of release 0.1, until the replica has taken it over
  *   DIR/cold/               unless cold_dir is given

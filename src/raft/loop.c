@@ -11,6 +11,7 @@
 
 #include "raft/replica_private.h"
 
+#include "access_trace/trace.h"
 #include "base/log.h"
 #include "raft/forward/forward.h"
 #include "security/audit.h"
@@ -105,6 +106,14 @@ static void carried_out(void *context, uint64_t index, uint32_t number,
     audit_change(replica->options.audit, &change, *command);
 }
 
+static void key_changed(void *context, const struct tiers_record *record, uint64_t time_ms)
+{
+    const struct replica_loop *loop = &((struct replica *)context)->loop;
+    if (!loop->replays) {
+        access_lane_change(loop->trace, record, time_ms);
+    }
+}
+
 void replica_loop_observe(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
@@ -115,8 +124,22 @@ void replica_loop_observe(struct replica *replica)
         .lease = lease_changed,
         .compacted = compacted,
         .carried_out = replica->options.audit != NULL ? carried_out : NULL,
+        .key_changed = loop->trace != NULL ? key_changed : NULL,
         .context = replica};
     state_observe(replica->state, &observers);
+}
+
+bool replica_loop_trace(struct replica *replica)
+{
+    struct replica_loop *loop = &replica->loop;
+    if (replica->options.trace == NULL) {
+        return true;
+    }
+    loop->replayed_index = raft_last_index(&replica->driver.raft);
+    loop->replayed_term = replica->driver.disk_term;
+    loop->trace = access_lane_open(replica->options.trace);
+    replica_loop_observe(replica);
+    return loop->trace != NULL;
 }
 
 void replica_watch(struct replica *replica, bool watch)
@@ -132,6 +155,9 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     if (is_observed(replica) != replica->loop.observed) {
         replica_loop_observe(replica);
     }
+    /* A later leader may have put another entry in the place of one that the log had. */
+    replica->loop.replays =
+        index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
     int rv = type == RAFT_COMMAND ? propose_apply(replica, index, term, payload, &effects)
                                   : state_apply_empty(replica->state, index);
     if (rv != 0) {

@@ -9,6 +9,8 @@
 #include <stdatomic.h>
 #include <uv.h>
 
+struct access_lane;
+
 /* Only loop.c writes it. */
 struct replica_loop {
     uv_loop_t uv; /* replica.c initialises and closes it */
@@ -20,9 +22,14 @@ struct replica_loop {
     uv_check_t check;
     uv_idle_t idle; /* Active while more entries can be applied: keeps the loop from sleeping */
     _Atomic bool stopping;
-    _Atomic bool stopped; /* The node has failed and accepts nothing */
-    _Atomic bool watched; /* See replica_watch */
-    bool observed;        /* What the state machine was last told of that */
+    _Atomic bool stopped;      /* The node has failed and accepts nothing */
+    _Atomic bool watched;      /* See replica_watch */
+    bool observed;             /* What the state machine was last told of that */
+    struct access_lane *trace; /* NULL: changes are not traced */
+    /* The log reached this far at the start. Such entries are not traced */
+    raft_index replayed_index;
+    raft_term replayed_term;
+    bool replays; /* The present entry is one of them */
 };
 
 /* How often the loop calls fitness_check and similar checks. */
@@ -39,6 +46,9 @@ void *replica_loop_run(void *argument);
 
 /* Raft loop. Tells the state machine what is to be observed. */
 void replica_loop_observe(struct replica *replica);
+/* Once the driver has started: traces the changes of all entries that the log does not have yet, if there is
+ * an access trace. False: out of memory. */
+bool replica_loop_trace(struct replica *replica);
 /* Raft loop. Takes an admitted operation. */
 void replica_loop_take(struct replica *replica, struct replica_operation *operation);
 /* Any thread. The loop then looks for state transfers, a longer durable log and a stop. */

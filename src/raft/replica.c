@@ -5,6 +5,7 @@
  * begin. A start that fails closes everything again, through the loop. */
 #include "raft/replica_private.h"
 
+#include "access_trace/trace.h"
 #include "base/log.h"
 #include "raft/takeover/takeover.h"
 #include "raft/transfer/manifest.h"
@@ -279,6 +280,10 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         recovery_resume(replica, error_text, error_text_size) != 0) {
         return -1;
     }
+    if (!replica_loop_trace(replica)) {
+        snprintf(error_text, error_text_size, "access trace: out of memory");
+        return -1;
+    }
     int rv = wire_start(replica->wire, replica->identity.raft_id, replica->options.raft_address);
     if (rv != 0) {
         snprintf(error_text, error_text_size, "cannot listen for peers: %s", uv_strerror(rv));
@@ -393,6 +398,7 @@ static void loop_end(struct replica *replica)
     if (replica->stage == REPLICA_STAGE_NONE) {
         return;
     }
+    access_lane_close(replica->loop.trace);
     int rv = uv_loop_close(&replica->loop.uv);
     assert(rv == 0);
     (void)rv;

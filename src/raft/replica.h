@@ -50,6 +50,7 @@ const char *replica_strerror(int error);
 
 /* ---- Operations ---- */
 
+struct access_trace;
 struct audit;
 struct grants_change;
 struct grants_registry;
@@ -404,9 +405,10 @@ struct replica_options {
      * bytes: nowhere */
     const char *history_directory;
     uint64_t history_bytes, history_age_ms;
-    struct tiers *tiers; /* Borrowed */
-    struct audit *audit; /* Borrowed; NULL: there is no trail */
-    struct tls *tls;     /* Borrowed; NULL: peers talk without TLS */
+    struct tiers *tiers;        /* Borrowed */
+    struct audit *audit;        /* Borrowed; NULL: there is no trail */
+    struct access_trace *trace; /* Borrowed; NULL: changes are not traced */
+    struct tls *tls;            /* Borrowed; NULL: peers talk without TLS */
 
     /* State transfer. The file that came with the current state if another node sent that state.
      * NULL: there can be none. */

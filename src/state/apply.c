@@ -115,7 +115,7 @@ static void compacted_tell(const struct state *state)
 void state_observe(struct state *state, const struct state_observers *observers)
 {
     state->observers = *observers;
-    effects_want(&state->effects, state->store.tiers, observers->outcomes, observers->changes);
+    effects_want(&state->effects, state->store.tiers, observers);
     compacted_tell(state);
 }
 
@@ -451,7 +451,7 @@ static int apply_commands(struct state *state, struct command_entry_view view,
             prefetch_commands(state, view, i);
         }
         command_entry_view_next(&view, &command);
-        effects_command(&state->effects, i);
+        effects_command(&state->effects, i, command.time_ms);
         const struct command_view whole = command;
         struct state_result result;
         error = apply_command(state, &command, &result);

@@ -28,11 +28,14 @@ static void changed(void *context, const struct tiers_record *record)
     }
     if (effects->needed) {
         outcome_add(&effects->outcome, effects->command, record);
-    } else if (effects->want_outcomes) {
+    } else if (effects->wanted.outcomes) {
         outcome_add_put(&effects->outcome, tiers_record_meta(record), tiers_record_claims(record));
     }
-    if (effects->want_changes) {
+    if (effects->wanted.changes) {
         change_keep(effects, record);
+    }
+    if (effects->wanted.key_changed != NULL) {
+        effects->wanted.key_changed(effects->wanted.context, record, effects->time_ms);
     }
 }
 
@@ -45,11 +48,11 @@ static void changes_release(struct effects *effects)
     effects->changes_lost = false;
 }
 
-void effects_want(struct effects *effects, struct tiers *tiers, bool outcomes, bool changes)
+void effects_want(struct effects *effects, struct tiers *tiers,
+                  const struct state_observers *wanted)
 {
     effects->tiers = tiers;
-    effects->want_outcomes = outcomes;
-    effects->want_changes = changes;
+    effects->wanted = *wanted;
 }
 
 void effects_free(struct effects *effects)
@@ -65,11 +68,12 @@ void effects_free(struct effects *effects)
 void effects_begin(struct effects *effects, struct command_entry_view entry)
 {
     changes_release(effects);
-    effects->needed = effects->want_outcomes && outcome_is_needed(entry);
-    if (effects->want_outcomes) {
+    effects->needed = effects->wanted.outcomes && outcome_is_needed(entry);
+    if (effects->wanted.outcomes) {
         outcome_begin(&effects->outcome);
     }
-    bool observe = effects->want_outcomes || effects->want_changes;
+    bool observe =
+        effects->wanted.outcomes || effects->wanted.changes || effects->wanted.key_changed != NULL;
     if (observe != effects->observes) {
         effects->observes = observe;
         tiers_apply_observe(effects->tiers, observe ? changed : NULL, effects);
@@ -100,7 +104,7 @@ void effects_end(struct effects *effects, uint64_t revision, struct state_effect
                                           .changes = effects->changes,
                                           .n_changes = effects->n_changes,
                                           .changes_lost = effects->changes_lost};
-    if (effects->want_outcomes) {
+    if (effects->wanted.outcomes) {
         ret_effects->outcome_needed = effects->needed;
         ret_effects->outcome =
             outcome_end(&effects->outcome, revision) ? effects->outcome.bytes : NULL;

@@ -10,9 +10,10 @@
 struct effects {
     struct tiers *tiers;
     bool observes; /* The engine reports changes */
-    bool want_outcomes, want_changes;
+    struct state_observers wanted;
     bool needed;      /* The history needs the outcome of the present entry */
     uint32_t command; /* The present one */
+    uint64_t time_ms; /* Of that command */
     struct outcome outcome;
     const struct tiers_record **changes;
     size_t n_changes, capacity;
@@ -20,13 +21,15 @@ struct effects {
     bool changes_lost;
 };
 
-void effects_want(struct effects *effects, struct tiers *tiers, bool outcomes, bool changes);
+void effects_want(struct effects *effects, struct tiers *tiers,
+                  const struct state_observers *wanted);
 void effects_free(struct effects *effects);
 
 void effects_begin(struct effects *effects, struct command_entry_view entry);
 /* The next changes are those of this command, from 0. */
-static inline void effects_command(struct effects *effects, size_t command)
+static inline void effects_command(struct effects *effects, size_t command, uint64_t time_ms)
 {
+    effects->time_ms = time_ms;
     effects->command = (uint32_t)command;
     effects->n_before = effects->n_changes;
 }

@@ -71,6 +71,8 @@ struct state_observers {
     /* A command was carried out: the `number`-th of the entry. `revision` is the store's after it */
     void (*carried_out)(void *context, uint64_t index, uint32_t number,
                         const struct command_view *command, uint64_t revision);
+    /* A user's key was put or deleted just now, by a command of that Unix time. The record is borrowed */
+    void (*key_changed)(void *context, const struct tiers_record *record, uint64_t time_ms);
     bool outcomes; /* See state_effects */
     bool changes;
 };

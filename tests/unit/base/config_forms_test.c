@@ -71,6 +71,22 @@ static void names_may_be_written_as_flags_are(void **unused)
     }
 }
 
+static void a_share_may_be_a_decimal_number_or_per_cent(void **unused)
+{
+    struct loaded forms[] = {LOAD("--access-trace-sample=0.025"),
+                             LOAD("--access-trace-sample", "2.5 %"),
+                             LOAD("--config", file_with("access_trace_sample: 0.025\n"))};
+    for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+        assert_loads(&forms[i]);
+        assert_int_equal(forms[i].config.access_trace_sample, 25000);
+        config_close(&forms[i].config);
+    }
+    REFUSED(LOAD("--access-trace-sample=0"), "a share from 0.000001 to 1");
+    REFUSED(LOAD("--access-trace-sample=10"), "such as 0.01 or 1%");
+    REFUSED(LOAD("--access-trace-sample=1/100"), "a share");
+    REFUSED(LOAD("--access-trace=/a", "--audit-log=/a"), "must not be the file of audit_log");
+}
+
 static void usual_slips_are_named_with_their_line_and_the_right_form(void **unused)
 {
     static const struct {
@@ -238,6 +254,7 @@ int main(void)
         cmocka_unit_test(a_file_may_be_utf16),
         cmocka_unit_test(another_encoding_is_named_with_its_line),
         cmocka_unit_test(names_may_be_written_as_flags_are),
+        cmocka_unit_test(a_share_may_be_a_decimal_number_or_per_cent),
         cmocka_unit_test(usual_slips_are_named_with_their_line_and_the_right_form),
         cmocka_unit_test(an_alias_in_the_file_stands_for_its_text),
         cmocka_unit_test(lists_may_be_written_in_many_ways),

@@ -350,6 +350,7 @@ static void the_printed_configuration_loads_back_to_the_same(void **unused)
 #define SAME_u64(field)     assert_true(again.field == loaded.config.field)
 #define SAME_bytes(field)   assert_true(again.field == loaded.config.field)
 #define SAME_share          SAME_bytes
+#define SAME_fraction       SAME_bytes
 #define SAME_ms(field)      assert_true(again.field == loaded.config.field)
 #define SAME_flag(field)    assert_true(again.field == loaded.config.field)
 #define X(type, field, ...) SAME_##type(field);

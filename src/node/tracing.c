@@ -1,0 +1,39 @@
+/* See tracing.h. */
+#include "node/tracing.h"
+
+#include "access_trace/trace.h"
+#include "base/log.h"
+
+#define PATH_BYTES 4200
+/* The trace pauses this far before a full disk would make the node refuse writes. */
+#define MARGIN_BYTES (128u << 20)
+
+_Static_assert(CONFIG_FRACTION_WHOLE == ACCESS_TRACE_SAMPLE_ALL, "both count in millionths");
+
+int tracing_open(const struct config *config, const struct datadir *datadir,
+                 struct access_trace **ret_trace, char *error_text, size_t error_text_size)
+{
+    if (*config->access_trace == '\0') {
+        return 0;
+    }
+    char secret_path[PATH_BYTES];
+    snprintf(secret_path, sizeof(secret_path), "%s/trace-secret", config->data_dir);
+    const struct access_trace_options options = {
+        .path = config->access_trace,
+        .secret_path = secret_path,
+        .sample_millionths = (uint32_t)config->access_trace_sample,
+        .bytes_max = config->access_trace_bytes_max,
+        .spared_directories = {config->data_dir, datadir->cold_directory},
+        .spare_bytes = config->disk_free_bytes_min + MARGIN_BYTES};
+    if (access_trace_open(&options, ret_trace, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    char keys[96] = "all; access-trace-sample chooses fewer";
+    if (options.sample_millionths < ACCESS_TRACE_SAMPLE_ALL) {
+        snprintf(keys, sizeof(keys), "%g%% of all; requests for the others leave no line",
+                 100.0 * options.sample_millionths / ACCESS_TRACE_SAMPLE_ALL);
+    }
+    log_info("reads, writes and deletes are traced", LOG_TEXT("file", options.path),
+             LOG_TEXT("keys", keys), LOG_U64("access_trace_bytes_max", options.bytes_max));
+    return 0;
+}
