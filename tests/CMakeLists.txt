@@ -43,6 +43,7 @@ set(libs_state tierkv_state tierkv_command tierkv_tiers)
 set(libs_naming tierkv_naming)
 set(libs_grants tierkv_grants)
 set(libs_security tierkv_security)
+set(libs_access_trace tierkv_access_trace tierkv_tiers)
 set(libs_log tierkv_log)
 set(libs_history tierkv_history)
 set(libs_raft tierkv_raft)
@@ -93,7 +94,7 @@ if(traces_folder)
 endif()
 
 # Modules whose code several threads run.
-set(concurrent_modules api base dns http log naming raft security tiers)
+set(concurrent_modules access_trace api base dns http log naming raft security tiers)
 # Tests among theirs that run one thread, at length.
 set(single_threaded_tests http_json_text_test log_log_test tiers_cold_scan_test tiers_hot_table_test
                           tiers_mover_copies_test tiers_mover_gather_test tiers_mover_mover_test
