@@ -1,0 +1,283 @@
+/* A real node: what its access trace has, what it never has, and that tierbench takes it. */
+#include "lib/cluster.h"
+#include "lib/etcd_ask.h"
+#include "lib/http.h"
+#include "lib/port.h"
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define LINES_MAX 1024
+
+struct line {
+    uint64_t time_us;
+    size_t key; /* Keys are numbered in the order of their first lines */
+    char rest[32];
+};
+
+static char path[TEMP_FOLDER_PATH_BYTES + 16], grpc[32];
+static struct cluster *cluster;
+static struct line lines[LINES_MAX];
+static uint64_t hashes[LINES_MAX];
+static size_t n_lines, n_keys, n_checked;
+
+static void node_start(const char *flag)
+{
+    char trace_flag[sizeof(path) + 16], grpc_flag[64];
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    snprintf(trace_flag, sizeof(trace_flag), "--access-trace=%s", path);
+    snprintf(grpc, sizeof(grpc), "127.0.0.1:%u", port_free());
+    snprintf(grpc_flag, sizeof(grpc_flag), "--etcd-listen=%s", grpc);
+    cluster = cluster_start(1, (const char *const[]){trace_flag, grpc_flag, flag, NULL});
+    n_checked = 0;
+}
+
+static void ask(const char *method, const char *target, const char *body, long status)
+{
+    const struct http_request request = {
+        .method = method, .address = cluster_address(cluster, 0), .path = target, .body = body};
+    assert_int_equal(http_status(request), status);
+}
+
+static void line_add(const char *text)
+{
+    assert_true(n_lines < LINES_MAX);
+    struct line *line = &lines[n_lines++];
+    char *hash, *rest;
+    line->time_us = strtoull(text, &hash, 10);
+    hashes[n_keys] = strtoull(hash + 1, &rest, 16);
+    assert_int_equal(rest - hash, 17);
+    for (line->key = 0; hashes[line->key] != hashes[n_keys]; line->key++) {
+    }
+    n_keys += line->key == n_keys;
+    snprintf(line->rest, sizeof(line->rest), "%s", rest);
+}
+
+static size_t lines_read(void)
+{
+    char *text = whole_file_read(path, NULL);
+    n_lines = n_keys = 0;
+    for (char *at = text, *end; (end = strchr(at, '\n')) != NULL; at = end + 1) {
+        *end = '\0';
+        if (*at != '#' && strcmp(at, "time_us,key,size,op,ttl") != 0) {
+            line_add(at);
+        }
+    }
+    free(text);
+    return n_lines;
+}
+
+/* The next lines without their times, and with A, B … for the keys. A blank follows each. */
+static void expect(const char *expected)
+{
+    size_t end = n_checked;
+    for (const char *at = expected; *at != '\0'; at++) {
+        end += *at == ' ';
+    }
+    WAIT_UNTIL(lines_read() >= end);
+    char found[1024] = "";
+    for (size_t n = 0; n_checked < n_lines && n < sizeof(found) - 64; n_checked++) {
+        const struct line *line = &lines[n_checked];
+        n += (size_t)sprintf(found + n, "%c%s ", (int)('A' + line->key), line->rest);
+    }
+    assert_string_equal(found, expected);
+}
+
+static bool file_has(const char *wanted)
+{
+    char *text = whole_file_read(path, NULL);
+    const bool found = strstr(text, wanted) != NULL;
+    free(text);
+    return found;
+}
+
+static uint64_t reads_of_the_tiers(void)
+{
+    return cluster_status_number(cluster, 0, "tiers.hits_hot") +
+           cluster_status_number(cluster, 0, "tiers.hits_warm") +
+           cluster_status_number(cluster, 0, "tiers.hits_cold") +
+           cluster_status_number(cluster, 0, "tiers.misses");
+}
+
+static void each_api_leaves_one_line_for_each_access(void **state)
+{
+    const uint64_t began_ms = clock_wall_ms();
+    node_start(NULL);
+    ask("PUT", "/key/hidden-a", "hidden", 200);
+    ask("GET", "/key/hidden-a", NULL, 200);
+    ask("GET", "/key/hidden-a?level=consistent", NULL, 200);
+    ask("GET", "/key/hidden-b", NULL, 404);
+    ask("GET", "/key?prefix=hidden", NULL, 200);
+    ask("DELETE", "/key/hidden-a", NULL, 200);
+    expect("A,6,w,0 A,6,r,0 A,6,r,0 B,,r,0 A,,d,0 ");
+
+    /* A put of Consul reads the key first. */
+    ask("PUT", "/v1/kv/hidden-b", "123", 200);
+    ask("GET", "/v1/kv/hidden-b", NULL, 200);
+    ask("GET", "/v1/kv/hidden-a", NULL, 404);
+    ask("PUT", "/v1/agent/service/register", "{\"Name\":\"web\"}", 200);
+    ask("DELETE", "/v1/kv/hidden-b", NULL, 200);
+    expect("B,,r,0 B,3,w,0 B,3,r,0 A,,r,0 B,,d,0 ");
+
+    assert_int_equal(etcd_ask(grpc, NULL, RPC "KV/Put", "{'key#1':<hidden-a>,'value#2':<12>}").code,
+                     0);
+    assert_int_equal(etcd_ask(grpc, NULL, RPC "KV/Range", "{'key#1':<hidden-a>}").code, 0);
+    assert_int_equal(etcd_ask(grpc, NULL, "/v3/kv/range", "{'key#1':<hidden-b>}").code, 0);
+    expect("A,2,w,0 A,2,r,0 B,,r,0 ");
+
+    ask("POST", "/key", "{\"hidden-b\":\"1\",\"hidden-c\":\"1234\"}", 200);
+    ask("DELETE", "/key?prefix=hidden", NULL, 200);
+    ask("PUT", "/key/hidden-a?ttl=90s", "1", 200);
+    ask("PUT", "/key/hidden-b?ttl=1s", "", 200);
+    expect("B,1,w,0 C,4,w,0 A,,d,0 B,,d,0 C,,d,0 A,1,w,90 B,0,w,1 B,,d,0 ");
+
+    assert_int_equal(reads_of_the_tiers(), 8);
+    assert_in_range(lines[0].time_us / 1000, began_ms - 60000, clock_wall_ms() + 60000);
+    assert_false(file_has("hidden") || file_has("127.0.0.1"));
+    assert_int_equal(cluster_logged(cluster, 0, "are traced"), 1);
+    struct stat status;
+    assert_int_equal(stat(path, &status), 0);
+    assert_int_equal(status.st_mode & 0777, 0600);
+    cluster_stop(cluster);
+}
+
+static void a_restart_keeps_the_hashes_and_repeats_no_write(void **state)
+{
+    node_start("--flush-interval=10m");
+    ask("PUT", "/key/a", "123", 200);
+    expect("A,3,w,0 ");
+    cluster_node_kill(cluster, 0); /* It applies the put again */
+    cluster_node_run(cluster, 0);
+    ask("PUT", "/key/b", "1", 200);
+    ask("GET", "/key/a", NULL, 200);
+    cluster_node_stop(cluster, 0);
+    expect("B,1,w,0 A,3,r,0 ");
+    assert_false(file_has("other hashes"));
+
+    char secret[sizeof(path) + 64];
+    snprintf(secret, sizeof(secret), "%s/trace-secret", cluster_directory(cluster, 0));
+    assert_int_equal(unlink(secret), 0);
+    cluster_node_run(cluster, 0);
+    ask("GET", "/key/a", NULL, 200);
+    expect("C,3,r,0 ");
+    assert_true(file_has("other hashes"));
+    cluster_stop(cluster);
+}
+
+#define LARGE_KEYS  24
+#define LARGE_BYTES 200000
+
+static void a_read_that_waits_for_the_disk_leaves_one_line(void **state)
+{
+    static char value[LARGE_BYTES + 1];
+    char target[32];
+    memset(value, 'v', LARGE_BYTES);
+    node_start("--warm-bytes=1MiB");
+    for (size_t i = 0; i < LARGE_KEYS; i++) {
+        snprintf(target, sizeof(target), "/key/k%zu", i);
+        ask("PUT", target, value, 200);
+    }
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.cold_keys") > 0);
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    for (size_t i = 0; i < LARGE_KEYS; i++) {
+        snprintf(target, sizeof(target), "/key/k%zu", i);
+        ask("GET", target, NULL, 200);
+    }
+    assert_true(cluster_status_number(cluster, 0, "tiers.hits_cold") > 0);
+    cluster_stop(cluster);
+    assert_int_equal(lines_read(), 2 * LARGE_KEYS);
+    for (size_t i = 0; i < LARGE_KEYS; i++) {
+        assert_int_equal(lines[LARGE_KEYS + i].key, i);
+        assert_string_equal(lines[LARGE_KEYS + i].rest, ",200000,r,0");
+    }
+}
+
+#define KEYS 400
+
+/* Writes all keys, reads them, and deletes them. */
+static void keys_use(void)
+{
+    char body[KEYS * 16], target[32];
+    size_t n = 0;
+    for (size_t i = 0; i < KEYS; i++) {
+        n += (size_t)sprintf(body + n, "%c\"k%zu\":\"12\"", i == 0 ? '{' : ',', i);
+    }
+    strcpy(body + n, "}");
+    ask("POST", "/key", body, 200);
+    for (size_t i = 0; i < KEYS; i++) {
+        snprintf(target, sizeof(target), "/key/k%zu", i);
+        ask("GET", target, NULL, 200);
+    }
+    ask("DELETE", "/key?prefix=k", NULL, 200);
+}
+
+static void a_sample_has_all_accesses_of_its_keys(void **state)
+{
+    node_start("--access-trace-sample=25%");
+    keys_use();
+    assert_int_equal(cluster_logged(cluster, 0, "25% of all"), 1);
+    cluster_stop(cluster);
+    assert_true(file_has("# tierkv access trace 1 sample=0.25\ntime_us,key,size,op,ttl\n"));
+    lines_read();
+    assert_in_range(n_keys, 45, 160); /* More than six standard deviations */
+    assert_int_equal(n_lines, 3 * n_keys);
+    static const char *const rests[] = {",2,w,0", ",2,r,0", ",,d,0"};
+    size_t seen[KEYS] = {0}, n_high = 0;
+    for (size_t i = 0; i < n_lines; i++) {
+        assert_string_equal(lines[i].rest, rests[seen[lines[i].key]++ % 3]);
+        assert_true(i == 0 || lines[i].time_us >= lines[i - 1].time_us);
+        n_high += hashes[lines[i].key] % 1000000 >= 250000;
+    }
+    assert_true(n_high > 0); /* The hash in the line has not decided the sample */
+}
+
+static void a_full_file_is_told_and_the_node_goes_on(void **state)
+{
+    node_start("--access-trace-bytes-max=4KiB");
+    keys_use();
+    const char *address = cluster_address(cluster, 0);
+    WAIT_UNTIL(http_metric(address, "tierkv_access_trace_lost_total") + lines_read() == 3 * KEYS);
+    assert_in_range(n_lines, 80, 100);
+    cluster_wait_logged(cluster, 0, "has reached its limit", 1);
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    struct stat status;
+    assert_int_equal(stat(path, &status), 0);
+    assert_in_range(status.st_size, 1, 4096);
+
+    cluster_node_stop(cluster, 0);
+    whole_file_write_text(path, "something else\n");
+    cluster_node_start(cluster, 0);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    assert_int_equal(cluster_logged(cluster, 0, "not an access trace"), 1);
+    cluster_stop(cluster);
+}
+
+static int tear_down(void **state)
+{
+    cluster_teardown(state);
+    return temp_folder_tear_down(state);
+}
+
+#define TEST(test) cmocka_unit_test_setup_teardown(test, temp_folder_set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(each_api_leaves_one_line_for_each_access),
+        TEST(a_restart_keeps_the_hashes_and_repeats_no_write),
+        TEST(a_read_that_waits_for_the_disk_leaves_one_line),
+        TEST(a_sample_has_all_accesses_of_its_keys),
+        TEST(a_full_file_is_told_and_the_node_goes_on),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
