@@ -64,7 +64,7 @@ static struct number digits_of(double value, int decimals, bool trims_zeros)
     struct number plain, grouped = {{0}};
 
     if (value >= 1e15 || (value > 0 && value < 1e-7)) {
-        snprintf(plain.text, sizeof(plain.text), "%.3g", value);
+        snprintf(plain.text, sizeof(plain.text), "%.*g", trims_zeros ? TICK_DIGITS : 3, value);
         return plain;
     }
     size_t length = (size_t)snprintf(plain.text, sizeof(plain.text), "%.*f", decimals, value);

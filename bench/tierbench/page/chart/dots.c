@@ -110,12 +110,25 @@ static void draw_row(const struct layout *layout, size_t i, size_t first, double
     fputs("</g>\n", page->out);
 }
 
+static bool has_mark(const struct dots *chart, size_t mark)
+{
+    for (size_t i = 0; i < chart->n; i++) {
+        if (isfinite(chart->rows[i].marks[mark].mean)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void draw_legend(const struct layout *layout)
 {
     double x = layout->width;
 
     for (size_t i = layout->n_marks; i-- > 0;) {
         const char *name = layout->chart->mark_names[i];
+        if (!has_mark(layout->chart, i)) {
+            continue;
+        }
         x -= svg_text_width(name);
         svg_text(layout->page, x, 10, SVG_START, "note", name, layout->width);
         svg_mark(layout->page, x - 10, 10, (enum svg_shape)i, "key colour0", NULL);

@@ -185,6 +185,29 @@ static void draw_panel(struct page *page, const json_t *const *owners, size_t n,
     html_panel_end(page);
 }
 
+static void write_rounds(struct page *page, const json_t *owner)
+{
+    struct table table = table_begin_numbers(page);
+
+    table_column(&table, "Round", NUMBER_COUNT);
+    for (const enum figure_id *id = main_figures; *id != FIGURES_N; id++) {
+        if (rounds_of(owner, *id) != NULL) {
+            table_column(&table, measured_name(*id).text, measured_unit(*id));
+        }
+    }
+    for (size_t i = 0; i < json_array_size(rounds_of(owner, FIGURE_reads_per_second)); i++) {
+        table_row(&table);
+        table_number(&table, (double)i + 1, NUMBER_COUNT);
+        for (const enum figure_id *id = main_figures; *id != FIGURES_N; id++) {
+            if (rounds_of(owner, *id) != NULL) {
+                table_number(&table, member_value(json_array_get(rounds_of(owner, *id), i)),
+                             measured_unit(*id));
+            }
+        }
+    }
+    table_end(&table);
+}
+
 void measured_comparison(struct page *page, const json_t *const *owners, size_t n)
 {
     bool intervals = json_array_size(rounds_of(owners[0], FIGURE_reads_per_second)) > 1;
@@ -205,7 +228,11 @@ void measured_comparison(struct page *page, const json_t *const *owners, size_t 
         }
     }
     html_panels_end(page);
-    write_table(table_begin_numbers(page), owners, n, main_figures);
+    if (n == 1) {
+        write_rounds(page, owners[0]);
+    } else {
+        write_table(table_begin_numbers(page), owners, n, main_figures);
+    }
     html_figure_end(page);
 }
 

@@ -84,6 +84,9 @@ static void draw_rate(struct page *page, const json_t *series)
     struct axis x = axis_make("Time", NUMBER_SECONDS, false);
     size_t n = json_array_size(series), stride = (n + STEPS_MAX - 1) / STEPS_MAX;
 
+    if (n < 2) {
+        return;
+    }
     x.tight = true;
     struct lines *chart = lines_make(page, x, axis_make("Requests", NUMBER_RATE, false));
     if (chart == NULL) {
@@ -99,7 +102,7 @@ static void draw_rate(struct page *page, const json_t *series)
         lines_add_point(chart, member_number(json_array_get(series, end - 1), "seconds"),
                         estimate_exact(sum / (double)(end - first)));
     }
-    axis_include(&chart->x, n > 1 ? 0 : NAN);
+    axis_include(&chart->x, 0);
     axis_include(&chart->y, 0);
     lines_figure(page, chart, "Requests over time",
                  "Each point covers the time since the point before it.");

@@ -89,14 +89,26 @@ static void fill(struct lines *chart, const json_t *splits)
     axis_include(&chart->y, chart->rule_y);
 }
 
+/* Returns "4.00 MiB of" or "no". */
+static struct number amount_of(const json_t *split, const char *member)
+{
+    double bytes = member_number(split, member);
+    struct number amount = {"no"};
+
+    if (bytes != 0) {
+        text_format(amount.text, sizeof(amount.text), "%s of",
+                    number_text(bytes, NUMBER_BYTES).text);
+    }
+    return amount;
+}
+
 static void spell_out_split(struct page *page, const char *opening, const json_t *split)
 {
     fprintf(page->out,
-            "%s <b>%s of memory, %s of SSD and %s of disk</b>. It costs %s a month, and a mean "
+            "%s <b>%s memory, %s SSD and %s disk</b>. It costs %s a month, and a mean "
             "read takes %s. ",
-            opening, number_text(member_number(split, "hot_bytes"), NUMBER_BYTES).text,
-            number_text(member_number(split, "warm_bytes"), NUMBER_BYTES).text,
-            number_text(member_number(split, "cold_bytes"), NUMBER_BYTES).text,
+            opening, amount_of(split, "hot_bytes").text, amount_of(split, "warm_bytes").text,
+            amount_of(split, "cold_bytes").text,
             number_text(member_number(split, "cost"), NUMBER_PLAIN).text,
             number_text(member_number(split, "latency_us"), NUMBER_MICROSECONDS).text);
 }

@@ -11,9 +11,9 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define TIERS       3
-#define STEPS_MAX   100 /* Longer series are averaged */
-#define NAMES_WIDTH 62
+#define TIERS        3
+#define STEPS_MAX    100 /* Longer series are averaged */
+#define LEADER_WIDTH 25
 
 static const char *const tier_names[TIERS] = {"hot", "warm", "cold"};
 
@@ -122,9 +122,21 @@ static void draw_spots(struct page *page, const struct series *series, const str
     }
 }
 
-static void draw_names(struct page *page, const struct step *last, const struct axis *x,
+/* The value of a single sample stands beside the name. */
+static struct number label_of(const struct series *series, size_t tier, enum number_unit unit)
+{
+    struct number label;
+    bool single = series->n == 1;
+
+    text_format(label.text, sizeof(label.text), "%s%s%s", tier_names[tier], single ? " " : "",
+                single ? number_text(series->steps[0].values[tier], unit).text : "");
+    return label;
+}
+
+static void draw_names(struct page *page, const struct series *series, const struct axis *x,
                        const struct axis *y)
 {
+    const struct step *last = &series->steps[series->n - 1];
     struct svg_place places[TIERS];
 
     for (size_t i = 0; i < TIERS; i++) {
@@ -134,11 +146,12 @@ static void draw_names(struct page *page, const struct step *last, const struct 
     }
     svg_spread(places, TIERS, SVG_LINE, y->to, y->from - 2);
     for (size_t i = 0; i < TIERS; i++) {
-        const char *name = tier_names[TIERS - 1 - places[i].index];
-        fprintf(page->out, "<g class=\"%s\">", name);
+        size_t tier = TIERS - 1 - places[i].index;
+        fprintf(page->out, "<g class=\"%s\">", tier_names[tier]);
         svg_line(page, x->to + 1, places[i].wanted, x->to + 11, places[i].given, "leader");
         svg_mark(page, x->to + 17, places[i].given, SVG_SQUARE, "swatch", NULL);
-        svg_text(page, x->to + 25, places[i].given, SVG_START, "name", name, NAMES_WIDTH);
+        svg_text(page, x->to + LEADER_WIDTH, places[i].given, SVG_START, "name",
+                 label_of(series, tier, y->unit).text, INFINITY);
         fputs("</g>\n", page->out);
     }
 }
@@ -147,14 +160,20 @@ static void draw(struct page *page, const struct series *series, struct axis y, 
 {
     struct axis x = axis_make("Time", NUMBER_SECONDS, false);
     double width = svg_width(size), top = 36, bottom = top + (size == SVG_SIZE_WIDE ? 220 : 156);
+    bool empty = true;
 
     x.tight = true;
     axis_include(&x, 0);
     for (size_t i = 0; i < series->n; i++) {
         axis_include(&x, series->steps[i].end_seconds);
+        empty &= level(&series->steps[i], TIERS) == 0;
+    }
+    double names_width = 0;
+    for (size_t t = 0; t < TIERS; t++) {
+        names_width = fmax(names_width, svg_text_width(label_of(series, t, y.unit).text));
     }
     axis_fit(&y, bottom, top);
-    axis_fit(&x, axis_margin(&y), width - NAMES_WIDTH);
+    axis_fit(&x, axis_margin(&y), width - LEADER_WIDTH - names_width - 2);
     svg_begin(page, size, bottom + AXIS_BELOW, y.title);
     axis_draw_vertical(page, &y, x.from, x.to, 10, width);
     draw_layers(page, series, &x, &y);
@@ -163,11 +182,12 @@ static void draw(struct page *page, const struct series *series, struct axis y, 
         svg_line(page, x.from, tick, x.to, tick, "grid over");
     }
     axis_draw_horizontal(page, &x, bottom, bottom, width);
-    if (y.unit == NUMBER_SHARE && series->n == 1 && level(&series->steps[0], TIERS) == 0) {
+    if (empty) {
         svg_text(page, (x.from + x.to) / 2, (top + bottom) / 2, SVG_MIDDLE, "note",
-                 "No tier answered a read", width);
+                 y.unit == NUMBER_SHARE ? "No tier answered a read" : "The tiers were empty",
+                 width);
     }
-    draw_names(page, &series->steps[series->n - 1], &x, &y);
+    draw_names(page, series, &x, &y);
     if (size != SVG_SIZE_NARROW) {
         draw_spots(page, series, &x, &y);
     }
