@@ -1,0 +1,123 @@
+"""Drives one tab of a headless Chromium by the DevTools protocol, over a pair of pipes."""
+import base64
+import json
+import os
+import select
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+WAIT_S_MAX = 300
+FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
+         "--disable-background-networking", "--disable-component-update", "--disable-extensions",
+         "--disable-dev-shm-usage", "--hide-scrollbars", "--remote-debugging-pipe"]
+
+
+class Chromium:
+    """Keeps all its files in `folder`. `events` has what happened since the page was opened."""
+
+    def __init__(self, folder: Path) -> None:
+        program = shutil.which("chromium") or sys.exit("chromium is missing: run deploy/install test")
+        # As root it does not start with its sandbox.
+        flags = [*FLAGS, *(["--no-sandbox"] if os.geteuid() == 0 else []), f"--user-data-dir={folder}/data"]
+        homes = {name: str(folder) for name in ("HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME")}
+        self.log = folder / "chromium.log"
+        with self.log.open("wb") as log:
+            # It reads descriptor 3 and writes descriptor 4.
+            self.process = subprocess.Popen(
+                ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >&2', "sh", program, *flags, "about:blank"],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env={**os.environ, **homes})
+        self.received = b""
+        self.last_id = 0
+        self.session = ""
+        self.events: list[dict[str, Any]] = []
+
+    def attach(self) -> None:
+        target = self.call("Target.createTarget", url="about:blank")["targetId"]
+        self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+        for domain in ("Page", "Runtime", "Log", "Network"):
+            self.call(f"{domain}.enable")
+        self.call("Emulation.setFocusEmulationEnabled", enabled=True)
+
+    def close(self) -> None:
+        """Chromium ends when its pipe closes."""
+        try:
+            self.process.communicate(timeout=WAIT_S_MAX)
+        finally:
+            self.process.kill()
+
+    def receive(self) -> dict[str, Any]:
+        assert self.process.stdout
+        parts = [self.received]
+        while b"\0" not in parts[-1]:
+            ready = select.select([self.process.stdout], [], [], WAIT_S_MAX)[0]
+            parts.append(os.read(self.process.stdout.fileno(), 1 << 20) if ready else b"")
+            if not parts[-1]:
+                raise ConnectionError("Chromium does not answer:\n" + self.log.read_text(errors="replace"))
+        text, _, self.received = b"".join(parts).partition(b"\0")
+        message: dict[str, Any] = json.loads(text)
+        if "method" in message:
+            self.events.append(message)
+        return message
+
+    def call(self, method: str, **parameters: Any) -> Any:
+        assert self.process.stdin
+        self.last_id += 1
+        request = {"id": self.last_id, "method": method, "params": parameters}
+        if self.session and not method.startswith("Browser."):
+            request["sessionId"] = self.session
+        self.process.stdin.write(json.dumps(request).encode() + b"\0")
+        self.process.stdin.flush()
+        while (answer := self.receive()).get("id") != self.last_id:
+            pass
+        if "error" in answer:
+            raise RuntimeError(f"{method}: {answer['error']}")
+        return answer["result"]
+
+    def seen(self, method: str) -> list[Any]:
+        return [event["params"] for event in self.events if event["method"] == method]
+
+    def wait_for(self, method: str, **wanted: Any) -> None:
+        while not any(wanted.items() <= event.items() for event in self.seen(method)):
+            self.receive()
+
+    def evaluate(self, expression: str) -> Any:
+        answer = self.call("Runtime.evaluate", expression=expression, returnByValue=True, awaitPromise=True)
+        if "exceptionDetails" in answer:
+            raise RuntimeError(f"{expression[:200]}: {answer['exceptionDetails']}")
+        return answer["result"].get("value")
+
+    def emulate(self, width: int = 1000, scheme: str = "light") -> None:
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=800, deviceScaleFactor=1,
+                  mobile=False)
+        self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+
+    def open(self, path: Path) -> None:
+        self.events.clear()
+        self.call("Page.navigate", url=path.as_uri())
+        self.wait_for("Page.loadEventFired")
+
+    def click(self, selector: str) -> None:
+        x, y = self.evaluate(f"""{{
+            const element = document.querySelector({json.dumps(selector)});
+            element.scrollIntoView({{block: 'center'}});
+            const box = element.getBoundingClientRect();
+            [box.x + box.width / 2, box.y + box.height / 2] }}""")
+        for kind in ("mousePressed", "mouseReleased"):
+            self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+
+    def press_enter(self) -> None:
+        for kind in ("keyDown", "keyUp"):
+            self.call("Input.dispatchKeyEvent", type=kind, key="Enter", text="\r", windowsVirtualKeyCode=13)
+
+    def screenshot(self) -> bytes:
+        """Returns the whole page as PNG."""
+        size = self.call("Page.getLayoutMetrics")["cssContentSize"]
+        answer = self.call("Page.captureScreenshot", captureBeyondViewport=True, optimizeForSpeed=True,
+                           clip={**size, "scale": 1})
+        return base64.b64decode(answer["data"])
+
+    def pdf(self) -> bytes:
+        return base64.b64decode(self.call("Page.printToPDF", paperWidth=8.27, paperHeight=11.69)["data"])

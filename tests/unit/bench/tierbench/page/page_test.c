@@ -1,0 +1,183 @@
+/* The report's file, and results that are damaged. tests/browser checks what the page shows. */
+#include "lib/test.h"
+
+#include "lib/process.h"
+#include "lib/random.h"
+#include "lib/temp_folder.h"
+#include "lib/whole_file.h"
+#include "tierbench/page/page.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TIMEOUT_MS 120000
+#define PATH_BYTES (TEMP_FOLDER_PATH_BYTES + 32)
+
+/* JSON with ' for ". */
+#define INTERVAL "{'mean':0.5,'low':0.4,'high':0.6,'values':[0.45,0.55]}"
+#define ABOUT                                                                                      \
+    "'about':{'command_line':'a b','rounds':2,'seeds':[1,2],'machine':{'cores':2}},"               \
+    "'findings':['x'],'notes':['y']"
+#define RESULT(policy, capacity)                                                                   \
+    "{'policy':'" policy "','capacity':" capacity ",'miss_ratio':0.5,'byte_miss_ratio':0.2,"       \
+    "'intervals':{'miss_ratio':" INTERVAL "},'miss_ratio_by_part':[0.7,0.3]}"
+#define SAMPLE(seconds)                                                                            \
+    "{'seconds':" seconds ",'reads_per_second':9,'requests_per_second':9,'share_hot':0.5,"         \
+    "'share_cold':0.5,'hot_bytes':99,'cold_bytes':999}"
+#define LATENCY "{'calls':5,'answered':5,'mean_us':2,'p50_us':1,'p99_us':90}"
+#define MEASURED                                                                                   \
+    "'intervals':{'reads_per_second':" INTERVAL ",'share_hot':" INTERVAL "},'write':" LATENCY      \
+    ",'series':[" SAMPLE("1") "," SAMPLE("2") "]"
+#define SPLIT(cost) "{'hot_bytes':5,'cost':" cost ",'latency_us':30}"
+#define POLICY(name)                                                                               \
+    "{'policy':'" name "'," MEASURED ",'hot':" LATENCY ",'splits_unknown':'why',"                  \
+    "'curve':[{'bytes':1,'miss_ratio':1},{'bytes':99,'miss_ratio':0}],'splits':{'target_us':40,"   \
+    "'frontier':[" SPLIT("1") "," SPLIT("20") "],'measured':" SPLIT("3") ",'cheapest':" SPLIT(     \
+        "1") "}}"
+#define ROW(subject)                                                                               \
+    "{'subject':'" subject "','figure':'cost','verdict':'noise','a':" INTERVAL ",'b':" INTERVAL    \
+    ",'difference':" INTERVAL "}"
+
+static const char *const samples[] = {
+    "{" ABOUT ",'trace':'t','parts':[5,10],'results':[" RESULT("lru", "1") "," RESULT(
+        "lru", "90") "," RESULT("arc", "1") "," RESULT("arc", "90") "]}",
+    "{" ABOUT ",'load':'l','prices':{'ssd':1},'policies':[" POLICY("lru") "," POLICY("arc") "]}",
+    "{" ABOUT "," MEASURED ",'statuses':{'200':5},'tier_latency':{'hot':" LATENCY "}}",
+    "{" ABOUT ",'a':{'file':'a'},'b':{'file':'b'},'rows':[" ROW("lru") "," ROW("arc") "]}",
+};
+
+static json_t *parse(const char *quoted)
+{
+    char *text = strdup(quoted);
+
+    for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;) {
+        *quote = '"';
+    }
+    json_t *json = json_loads(text, JSON_DECODE_ANY, NULL);
+    assert_non_null(json);
+    free(text);
+    return json;
+}
+
+static char *in_folder(char path[PATH_BYTES], const char *name)
+{
+    snprintf(path, PATH_BYTES, "%s/%s", temp_folder, name);
+    return path;
+}
+
+/* Returns a copy in which about one value in `odds` is another, and some arrays are long. */
+static json_t *damaged(json_t *value, struct random *random, uint64_t odds)
+{
+    static const char *const others[] = {"null",  "0",  "-1", "1e308", "-1e99", "1e99", "1e-320",
+                                         "1e-99", "[]", "{}", "''",    "true",  "'<i>'"};
+
+    if (random_below(random, odds) == 0) {
+        return parse(others[random_below(random, sizeof(others) / sizeof(others[0]))]);
+    }
+    json_t *copy = json_copy(value);
+    for (void *at = json_object_iter(copy); at != NULL; at = json_object_iter_next(copy, at)) {
+        json_object_iter_set_new(copy, at, damaged(json_object_iter_value(at), random, odds));
+    }
+    size_t n = json_array_size(value);
+    for (size_t i = 0; i < n; i++) {
+        json_array_set_new(copy, i, damaged(json_array_get(value, i), random, odds));
+    }
+    for (size_t more = n > 0 && random_below(random, 60) == 0 ? 140 : 0; more > 0; more--) {
+        json_array_append(copy, json_array_get(value, 0));
+    }
+    return copy;
+}
+
+static void damaged_results_give_a_page_with_real_numbers(void **state)
+{
+    struct random random = random_new();
+    char path[PATH_BYTES];
+    int written = 0;
+
+    for (int round = 0; round < 400; round++) {
+        json_t *whole = parse(samples[round % 4]);
+        json_t *results = damaged(whole, &random, 5 + random_below(&random, 40));
+        if (page_write(results, in_folder(path, "page.html")) == 0) {
+            char *page = whole_file_read(path, NULL);
+            const char *body = strstr(page, "<body>");
+            assert_non_null(strstr(body, "</html>"));
+            assert_null(strstr(body, "nan"));
+            assert_null(strstr(body, "inf"));
+            assert_null(strstr(body, "<i>"));
+            free(page);
+            written++;
+        }
+        json_decref(results);
+        json_decref(whole);
+    }
+    assert_true(written > 250);
+}
+
+static void the_check_changes_nothing_and_refuses_what_cannot_be_written(void **state)
+{
+    char path[PATH_BYTES];
+
+    assert_int_equal(page_check(in_folder(path, "new.html")), 0);
+    assert_int_equal(access(path, F_OK), -1);
+    whole_file_write_text(path, "old");
+    assert_int_equal(page_check(path), 0);
+    char *text = whole_file_read(path, NULL);
+    assert_string_equal(text, "old");
+    free(text);
+    assert_int_equal(page_check(in_folder(path, "new.html/page.html")), -1);
+    assert_int_equal(page_check(in_folder(path, "missing/page.html")), -1);
+    assert_int_equal(page_check(in_folder(path, "missing/")), -1);
+    assert_int_equal(page_check(temp_folder), -1);
+    assert_int_equal(page_check(""), -1);
+}
+
+static void a_full_disk_is_an_error(void **state)
+{
+    json_t *results = parse(samples[0]);
+
+    assert_int_equal(page_write(results, "/dev/full"), -1);
+    json_decref(results);
+}
+
+static void assert_refused(const char *results, const char *page, const char *message)
+{
+    struct process_result result =
+        process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "report", results, "--report", page, NULL);
+
+    assert_in_range(result.status, 1, 2);
+    if (strstr(result.errors, message) == NULL) {
+        fail_msg("no \"%s\" in: %s", message, result.errors);
+    }
+    process_result_free(&result);
+}
+
+static void the_command_names_what_is_wrong_with_saved_results(void **state)
+{
+    char results[PATH_BYTES], page[PATH_BYTES];
+
+    assert_refused(in_folder(results, "results.json"), in_folder(page, "page.html"),
+                   "No such file");
+    assert_refused(temp_folder, page, "Is a directory");
+    whole_file_write_text(results, "");
+    assert_refused(results, page, "is not JSON");
+    whole_file_write_text(results, "{\n\"results\": [{\"pol");
+    assert_refused(results, page, "line 2 is not JSON, or the file is cut");
+    whole_file_write_text(results, "{\"name\": 1}");
+    assert_refused(results, page, "no results of tierbench");
+    whole_file_write_text(results, "{\"results\": []}");
+    assert_refused(results, results, "would overwrite the results");
+    assert_int_equal(access(page, F_OK), -1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_FOLDER(damaged_results_give_a_page_with_real_numbers),
+        IN_FOLDER(the_check_changes_nothing_and_refuses_what_cannot_be_written),
+        cmocka_unit_test(a_full_disk_is_an_error),
+        IN_FOLDER(the_command_names_what_is_wrong_with_saved_results),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
