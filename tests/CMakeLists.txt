@@ -294,6 +294,13 @@ if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
   endforeach()
 endif()
 
+# The page of `tierbench --report`, in Chromium.
+if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
+  add_test(NAME browser/report
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run $<TARGET_FILE:tierbench> $<TARGET_FILE:tierkvd>)
+  set_tests_properties(browser/report PROPERTIES LABELS browser TIMEOUT ${time_max_s})
+endif()
+
 if(TIERKV_FUZZ)
   add_custom_target(fuzzers)
   file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/*_fuzz.c)
