@@ -3,6 +3,7 @@
  * that none recognises is read as plain, which refuses its first odd line. */
 #include "tierbench/trace/reader.h"
 
+#include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/format.h"
 
 #include <stdio.h>
@@ -10,12 +11,40 @@
 #include <string.h>
 #include <strings.h>
 
-static const struct trace_format *const formats[] = {&format_oracle_general, &format_plain};
+static const struct trace_format *const formats[] = {
+    &format_oracle_general,
+    &format_tierkv,
+    &format_redis,
+    &format_libcachesim,
+    &format_meta,
+    &format_meta_cdn,
+    &format_meta_storage,
+    &format_twitter,
+    &format_msr,
+    &format_arc,
+    &format_lirs,
+    &format_csv,
+    &format_plain,
+};
 #define N_FORMATS (sizeof(formats) / sizeof(formats[0]))
 
 const char trace_reader_help[] =
-    "Traces are recognised by their content: plain (KEY [SIZE [r|w|d]] on each line) and\n"
-    "oracleGeneral. They may be compressed with zstd, gzip or xz. - is standard input.\n";
+    "A trace is recognised by its content. --trace-format names the format instead:\n"
+    "  plain          KEY [SIZE [r|w|d]] on each line, or CSV with a column named key\n"
+    "  oracleGeneral  binary traces of libCacheSim; libcachesim: the same as text\n"
+    "  twitter        Twitter's cache traces\n"
+    "  meta           Meta's key-value traces; also meta-cdn and meta-storage\n"
+    "  msr            block traces of MSR Cambridge\n"
+    "  arc, lirs      traces of the papers on ARC (.lis) and LIRS (.trc)\n"
+    "  redis          output of redis-cli monitor\n"
+    "  tierkv         output of tierkvd --access-trace\n"
+    "  csv            any other CSV, with --columns\n"
+    "It may be compressed with zstd, gzip or xz. The file - is standard input.\n"
+    "--columns gives key, size, op, time and ttl a number from 1 or a name of the header:\n"
+    "  --columns key=3,size=5,op=type,time=ts:ms,ttl=7\n"
+    "Only key is needed. Repeat it to join columns. Units are s, ms, us and ns; a time may also\n"
+    "be ISO 8601. If a guess is wrong, add header=yes|no or\n"
+    "separator=comma|semicolon|tab|bar|blank.\n";
 
 struct trace_reader {
     struct parser parser;
@@ -38,10 +67,25 @@ static const struct trace_format *format_by_name(struct parser *parser, const ch
     return NULL;
 }
 
-static const struct trace_format *format_by_content(const struct input *input)
+/* Returns NULL if the file needs another program first, or does not fit the options. */
+static const struct trace_format *format_choose(struct parser *parser,
+                                                const struct trace_format *named)
 {
-    struct text head = {input->at, (size_t)(input->end - input->at)};
+    struct text head = parser_window(parser);
 
+    if (parser->columns != NULL && named != NULL && named != &format_csv) {
+        parser_fail(parser, "--columns does not go with --trace-format %s", named->name);
+        return NULL;
+    }
+    /* A binary trace may begin with any bytes, also with those that mark another kind of file. */
+    bool binary = named == &format_oracle_general || format_oracle_general.recognises(head);
+    if (!binary && foreign_refuse_wrapped(parser) != 0) {
+        return NULL;
+    }
+    if (named != NULL || parser->columns != NULL) {
+        named = named == NULL ? &format_csv : named;
+        return named == &format_plain && format_csv.recognises(head) ? &format_csv : named;
+    }
     for (size_t i = 0; i < N_FORMATS; i++) {
         if (formats[i]->recognises != NULL && formats[i]->recognises(head)) {
             return formats[i];
@@ -74,13 +118,14 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     if (input->at == input->end) {
         return parser_fail(parser, "the file is empty");
     }
+    reader->format = format_choose(parser, reader->format);
     if (reader->format == NULL) {
-        reader->format = format_by_content(input);
+        return -1;
     }
     parser->traits = reader->format->traits;
     parser->traits.format = reader->format->name;
     parser->traits.sample_share = 1;
-    parser->state = calloc(1, reader->format->state_bytes);
+    parser->state = calloc(1, reader->format->state_bytes + 1); /* Never 0 bytes */
     if (parser->state == NULL) {
         return parser_fail(parser, "out of memory");
     }

@@ -33,7 +33,7 @@ int parser_fail_at_line(struct parser *parser, const char *why, const char *advi
     snprintf(parser->error_text, parser->error_text_size, "%s:%" PRIu64 ": %s%s: '%s%s'%s%s",
              parser->path, parser->line_number, why,
              parser->line_is_open && parser->line_number > 1
-                 ? " (the file ends inside this line and seems to be cut)"
+                 ? " (the file ends inside this line and may be cut)"
                  : "",
              quote, i < parser->line.length ? "..." : "", advice == NULL ? "" : "; ",
              advice == NULL ? "" : advice);

@@ -11,6 +11,17 @@ struct text {
     size_t length;
 };
 
+/* The requests of one line that are not yet passed on. */
+struct expansion {
+    struct trace_record record;
+    uint64_t left;
+    bool counts;  /* Their keys are numbers in a row, instead of the key of `record` */
+    uint64_t key; /* The next of these numbers */
+};
+
+/* A line that stands for more requests is refused. */
+#define EXPANSION_MAX 10000000
+
 struct parser {
     struct input input;
     struct trace_traits traits;
@@ -21,6 +32,7 @@ struct parser {
     struct text line; /* The line being parsed, without its end */
     uint64_t line_number;
     bool line_is_open; /* The file ends inside it */
+    struct expansion expansion;
 
     const char *path;
     char *error_text;
@@ -40,7 +52,15 @@ struct trace_format {
     long (*read)(struct parser *parser, struct trace_record *ret_records, size_t n);
 };
 
-extern const struct trace_format format_oracle_general, format_plain;
+extern const struct trace_format format_arc, format_csv, format_libcachesim, format_lirs,
+    format_meta, format_meta_cdn, format_meta_storage, format_msr, format_oracle_general,
+    format_plain, format_redis, format_tierkv, format_twitter;
+
+/* What is left in the window. */
+static inline struct text parser_window(const struct parser *parser)
+{
+    return (struct text){parser->input.at, (size_t)(parser->input.end - parser->input.at)};
+}
 
 /* These write the sentence for the user and return -1. The second adds the number and the text of
  * the current line. `advice` follows that, and may be NULL. */
@@ -51,6 +71,12 @@ __attribute__((cold)) int parser_fail_at_line(struct parser *parser, const char 
 
 /* input_fill(), with the sentence for the user if it fails. */
 int parser_fill(struct parser *parser);
+
+/* Fills the window, unless it has `bytes` already or the input has ended. Returns 0 or -1. */
+static inline int parser_need(struct parser *parser, size_t bytes)
+{
+    return parser_window(parser).length >= bytes || parser->input.ended ? 0 : parser_fill(parser);
+}
 
 /* Makes the hash of a key that is a number. No two numbers get the same. The constants are those of
  * SplitMix64 (Steele, Lea, Flood 2014). */

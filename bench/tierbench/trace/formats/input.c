@@ -14,17 +14,14 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Small enough to stay in the processor's cache between reading and parsing. */
-#define PIECE_BYTES ((size_t)1 << 17)
-
 struct input_source {
     int fd;
     const struct codec *codec; /* NULL if the file is not compressed */
     void *stream;
     struct codec_buffers buffers;
     bool complete; /* The compressed data may end here */
-    char compressed[PIECE_BYTES];
-    char window[INPUT_KEPT_BYTES_MAX + PIECE_BYTES + INPUT_PADDING_BYTES];
+    char compressed[INPUT_PIECE_BYTES];
+    char window[INPUT_KEPT_BYTES_MAX + INPUT_PIECE_BYTES + INPUT_PADDING_BYTES];
 };
 
 __attribute__((format(printf, 2, 3))) static int input_fail(struct input *input, const char *format,
@@ -38,13 +35,13 @@ __attribute__((format(printf, 2, 3))) static int input_fail(struct input *input,
     return -1;
 }
 
-/* Returns the number of bytes, which is below PIECE_BYTES only at the end, or -1. */
+/* Returns the number of bytes, which is below INPUT_PIECE_BYTES only at the end, or -1. */
 static long read_piece(struct input *input, char *bytes)
 {
     size_t used = 0;
 
-    while (used < PIECE_BYTES) {
-        ssize_t n = read(input->source->fd, bytes + used, PIECE_BYTES - used);
+    while (used < INPUT_PIECE_BYTES) {
+        ssize_t n = read(input->source->fd, bytes + used, INPUT_PIECE_BYTES - used);
         if (n > 0) {
             used += (size_t)n;
         } else if (n == 0) {
@@ -63,7 +60,7 @@ static void take_compressed(struct input_source *source, size_t n)
 {
     source->buffers.in_at = source->compressed;
     source->buffers.in_end = source->compressed + n;
-    source->buffers.in_ended = n < PIECE_BYTES;
+    source->buffers.in_ended = n < INPUT_PIECE_BYTES;
 }
 
 /* Returns the same as read_piece(). */
@@ -73,7 +70,7 @@ static long decompress_piece(struct input *input, char *bytes)
     struct codec_buffers *buffers = &source->buffers;
 
     buffers->out_at = bytes;
-    buffers->out_end = bytes + PIECE_BYTES;
+    buffers->out_end = bytes + INPUT_PIECE_BYTES;
     while (buffers->out_at < buffers->out_end) {
         if (buffers->in_at == buffers->in_end && !buffers->in_ended) {
             long n = read_piece(input, source->compressed);
@@ -118,43 +115,7 @@ int input_fill(struct input *input)
         return -1;
     }
     input->end += n;
-    input->ended = (size_t)n < PIECE_BYTES;
-    return 0;
-}
-
-/* Fails if the window shows something that another program has to unpack. */
-static int refuse_wrapped(struct input *input)
-{
-    static const struct {
-        size_t offset, length;
-        const char *magic, *what, *command;
-    } kinds[] = {
-        {4, 6, "1AY&SY", "compressed with bzip2", "bzip2 -dc FILE"},
-        {0, 4, "\x04\x22\x4d\x18", "compressed with lz4", "lz4 -dc FILE"},
-        {0, 3, "\x1f\x9d\x90", "compressed with compress", "gzip -dc FILE"},
-        {0, 4, "PK\x03\x04", "a zip archive", "unzip -p FILE MEMBER"},
-        {0, 6, "7z\xbc\xaf\x27\x1c", "a 7z archive", "7z e -so FILE MEMBER"},
-        {257, 6, "ustar\0", "a tar archive", "tar -xOf FILE MEMBER"},
-        {257, 8, "ustar  \0", "a tar archive", "tar -xOf FILE MEMBER"},
-        {0, 2, "\xff\xfe", "text in UTF-16", "iconv -f UTF-16 -t UTF-8 FILE"},
-        {0, 2, "\xfe\xff", "text in UTF-16", "iconv -f UTF-16 -t UTF-8 FILE"},
-    };
-    size_t n = (size_t)(input->end - input->at);
-    const struct codec *inner = codec_of(input->at, n);
-
-    if (inner != NULL) {
-        return input_fail(input,
-                          "the file is compressed twice; pipe it in: %s -dc FILE | "
-                          "tierbench ... --trace -",
-                          input->source->codec->name);
-    }
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        if (n >= kinds[i].offset + kinds[i].length &&
-            memcmp(input->at + kinds[i].offset, kinds[i].magic, kinds[i].length) == 0) {
-            return input_fail(input, "the file is %s; pipe it in: %s | tierbench ... --trace -",
-                              kinds[i].what, kinds[i].command);
-        }
-    }
+    input->ended = (size_t)n < INPUT_PIECE_BYTES;
     return 0;
 }
 
@@ -190,7 +151,7 @@ int input_open(struct input *input, const char *path)
             return -1;
         }
     }
-    return refuse_wrapped(input);
+    return 0;
 }
 
 void input_close(struct input *input)

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* Read at once. Small enough to stay in the processor's cache between reading and parsing. */
+#define INPUT_PIECE_BYTES ((size_t)1 << 17)
 /* The most that a caller may leave in the window when it asks for more. */
 #define INPUT_KEPT_BYTES_MAX ((size_t)1 << 20)
 /* So many bytes behind the window's end may be loaded. Their values mean nothing. */
@@ -18,10 +20,10 @@ struct input {
 };
 
 /* Opens `path`, or standard input for "-", and fills the window. Returns 0 or -1. The caller closes
- * the input in both cases. Archives and unknown kinds of compression fail with advice. */
+ * the input in both cases. */
 int input_open(struct input *input, const char *path);
 
-/* Moves the window in memory and adds 128 KiB to it, or less if that sets `ended`. Returns 0 or
+/* Moves the window in memory and adds a piece to it, or less if that sets `ended`. Returns 0 or
  * -1. */
 int input_fill(struct input *input);
 

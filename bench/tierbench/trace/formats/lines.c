@@ -1,18 +1,6 @@
-/* The rarer cases of taking a text apart: lines across the end of the window, looks ahead, blanks
- * around fields. */
+/* The rarer cases of taking a text apart: lines across the end of the window, lines that stand for
+ * many requests, looks ahead. */
 #include "tierbench/trace/formats/lines.h"
-
-struct text text_trim(struct text text)
-{
-    while (text.length > 0 && is_blank(text.bytes[0])) {
-        text.bytes++;
-        text.length--;
-    }
-    while (text.length > 0 && is_blank(text.bytes[text.length - 1])) {
-        text.length--;
-    }
-    return text;
-}
 
 int line_next_after_fill(struct parser *parser)
 {
@@ -42,33 +30,72 @@ int line_next_after_fill(struct parser *parser)
     return 1;
 }
 
-bool line_peek(struct text *rest, bool first, struct text *ret_line, uint64_t *line_number)
+int line_need_more(struct parser *parser, size_t bytes)
 {
-    while (rest->length > 0) {
-        const char *newline = memchr(rest->bytes, '\n', rest->length);
-        if (newline == NULL && !first) {
-            return false;
-        }
-        struct text line = {rest->bytes,
-                            newline == NULL ? rest->length : (size_t)(newline - rest->bytes)};
-        rest->bytes += line.length + (newline != NULL);
-        rest->length -= line.length + (newline != NULL);
-        if (line_number != NULL) {
-            ++*line_number;
-        }
-        if (text_trim(line).length > 0 && line.bytes[0] != '#') {
-            line.length -= line.bytes[line.length - 1] == '\r';
-            *ret_line = line;
-            return true;
-        }
+    struct input *input = &parser->input;
+    size_t taken = (size_t)(input->at - parser->line.bytes);
+
+    if (taken + bytes > INPUT_KEPT_BYTES_MAX) {
+        return parser_fail_at_line(parser, "the line is too long", NULL);
     }
-    return false;
+    input->at -= taken;
+    int error = parser_need(parser, taken + bytes);
+    parser->line.bytes = input->at;
+    input->at += taken;
+    return error;
 }
 
-void fields_split_trimmed(struct text line, char separator, struct fields *ret_fields)
+size_t expansion_take(struct expansion *expansion, struct trace_record *ret_records, size_t n)
 {
-    (void)fields_split(line, separator, ret_fields);
-    for (size_t i = 0; i < ret_fields->n; i++) {
-        ret_fields->at[i] = text_trim(ret_fields->at[i]);
+    n = n < expansion->left ? n : (size_t)expansion->left;
+    for (size_t i = 0; i < n; i++) {
+        ret_records[i] = expansion->record;
+        if (expansion->counts) {
+            ret_records[i].key_hash = hash_of_number(expansion->key++);
+        }
+    }
+    expansion->left -= n;
+    return n;
+}
+
+int line_refuse(struct parser *parser, const char *why)
+{
+    return text_trim(parser->line).length == 0 ? 0 : parser_fail_at_line(parser, why, NULL);
+}
+
+struct text text_take_line(struct text *rest)
+{
+    const char *newline = memchr(rest->bytes, '\n', rest->length);
+    struct text line = {rest->bytes,
+                        newline == NULL ? rest->length : (size_t)(newline - rest->bytes)};
+
+    *rest = text_from(*rest, text_end(line) + (newline != NULL));
+    line.length -= line.length > 0 && line.bytes[line.length - 1] == '\r';
+    return line;
+}
+
+void sample_take(struct text head, struct sample *ret_sample)
+{
+    bool whole = head.length < INPUT_PIECE_BYTES - 3; /* A byte order mark may be gone */
+
+    ret_sample->n = 0;
+    while (head.length > 0 && ret_sample->n < SAMPLE_LINES_MAX) {
+        struct text line = text_take_line(&head);
+        if (text_trim(line).length > 0 && line.bytes[0] != '#' &&
+            (whole || head.length > 0 || ret_sample->n == 0)) {
+            ret_sample->lines[ret_sample->n++] = line;
+        }
+    }
+}
+
+void line_advance_to(struct parser *parser, const char *at)
+{
+    struct input *input = &parser->input;
+
+    while (input->at <= at && input->at < input->end) {
+        struct text rest = parser_window(parser);
+        parser->line = text_take_line(&rest);
+        parser->line_number++;
+        input->at = input->end - rest.length;
     }
 }

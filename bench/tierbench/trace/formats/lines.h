@@ -17,26 +17,21 @@
 
 struct fields {
     size_t n;
-    struct text at[FIELDS_MAX];
+    struct text at[FIELDS_MAX + 16]; /* With room for the separators of one more block */
 };
 
-/* Bit i of the result tells whether byte i of 16 lies between `low` and `high`. */
-ALWAYS_INLINE unsigned bytes_between(const char *bytes, unsigned char low, unsigned char high)
+/* Bit i of the result tells whether byte i of a block of 16 is `byte`. */
+ALWAYS_INLINE unsigned bytes_equal(const char *block, char byte)
 {
 #ifdef __SSE2__
-    __m128i vector = _mm_loadu_si128((const void *)bytes);
+    __m128i vector = _mm_loadu_si128((const void *)block);
 
-    if (__builtin_constant_p(low == high) && low == high) {
-        return (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(vector, _mm_set1_epi8((char)low)));
-    }
-    vector = _mm_sub_epi8(vector, _mm_set1_epi8((char)low));
-    __m128i limited = _mm_min_epu8(vector, _mm_set1_epi8((char)(high - low)));
-    return (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(vector, limited));
+    return (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(vector, _mm_set1_epi8(byte)));
 #else
     unsigned mask = 0;
 
     for (unsigned i = 0; i < 16; i++) {
-        mask |= (unsigned)((unsigned char)(bytes[i] - low) <= high - low) << i;
+        mask |= (unsigned)(block[i] == byte) << i;
     }
     return mask;
 #endif
@@ -47,7 +42,34 @@ static inline bool is_blank(char byte)
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
 
-struct text text_trim(struct text text);
+ALWAYS_INLINE struct text text_trim(struct text text)
+{
+    while (text.length > 0 && (unsigned char)text.bytes[0] <= ' ' && is_blank(text.bytes[0])) {
+        text.bytes++;
+        text.length--;
+    }
+    while (text.length > 0 && (unsigned char)text.bytes[text.length - 1] <= ' ' &&
+           is_blank(text.bytes[text.length - 1])) {
+        text.length--;
+    }
+    return text;
+}
+
+static inline const char *text_end(struct text text)
+{
+    return text.bytes + text.length;
+}
+
+/* The rest of a text from `at` on. */
+static inline struct text text_from(struct text text, const char *at)
+{
+    return (struct text){at, (size_t)(text_end(text) - at)};
+}
+
+static inline bool text_begins(struct text text, const char *prefix)
+{
+    return text.length >= strlen(prefix) && memcmp(text.bytes, prefix, strlen(prefix)) == 0;
+}
 
 /* Makes the bytes before `newline` the current line. */
 ALWAYS_INLINE void line_take(struct parser *parser, char *newline)
@@ -76,14 +98,24 @@ ALWAYS_INLINE int line_next(struct parser *parser)
     return 1;
 }
 
-/* Implements read() for a format with at most one request on a line. `parse` gets each line that is
- * neither empty nor begins with #. It returns 1 with a record, 0 without, or -1. */
+/* parser_need() for the bytes behind the current line. That line stays valid, but may move. */
+int line_need_more(struct parser *parser, size_t bytes);
+
+/* Stores up to `n` requests of the expansion, and returns their number. */
+size_t expansion_take(struct expansion *expansion, struct trace_record *ret_records, size_t n);
+
+/* Implements read() for a format of lines. `parse` gets each line that is neither empty nor begins
+ * with #. It returns 1 with a record, 0 without, or -1. It may leave more in parser->expansion. */
 ALWAYS_INLINE long lines_read(struct parser *parser, struct trace_record *ret_records, size_t n,
                               int (*parse)(struct parser *, struct trace_record *))
 {
     size_t used = 0;
 
     while (used < n) {
+        if (parser->expansion.left > 0) {
+            used += expansion_take(&parser->expansion, &ret_records[used], n - used);
+            continue;
+        }
         int result = line_next(parser);
         if (result == 0) {
             break;
@@ -100,13 +132,33 @@ ALWAYS_INLINE long lines_read(struct parser *parser, struct trace_record *ret_re
     return (long)used;
 }
 
-/* Takes the next line from the front of `rest`, for a look ahead. It skips blank lines and those
- * that begin with #, and adds all to *line_number, which may be NULL. It leaves out a last line
- * without an end, which may be a fragment, unless that is all of `rest` and `first` is set. */
-bool line_peek(struct text *rest, bool first, struct text *ret_line, uint64_t *line_number);
+/* For a line that `parse` cannot read: returns 0 if it is blank, and fails otherwise. */
+__attribute__((cold)) int line_refuse(struct parser *parser, const char *why);
 
-/* Splits at each `separator`. Returns false if the line needs a closer look, because it has another
- * byte up to the blank, or a quote. */
+/* For a last line without an end, where fields are optional: has it fewer than each of many lines
+ * before it? */
+static inline bool line_seems_cut(size_t n_fields, size_t n_fields_min, uint64_t n_lines)
+{
+    return n_fields < n_fields_min && n_lines >= 8;
+}
+
+/* The first lines of a file, for a look ahead; without blank lines and those that begin with #.
+ * A line that the window cuts is left out, unless it is the first. */
+#define SAMPLE_LINES_MAX 64
+struct sample {
+    size_t n;
+    struct text lines[SAMPLE_LINES_MAX];
+};
+
+void sample_take(struct text head, struct sample *ret_sample);
+
+/* Takes the first line off `rest`, which is not empty. */
+struct text text_take_line(struct text *rest);
+
+/* Advances parser->line to the line that has the byte `at` of the window. */
+void line_advance_to(struct parser *parser, const char *at);
+
+/* Splits at each `separator`. Returns false if the line has a quote or a NUL. */
 ALWAYS_INLINE bool fields_split(struct text line, char separator, struct fields *ret_fields)
 {
     const char *start = line.bytes;
@@ -116,21 +168,22 @@ ALWAYS_INLINE bool fields_split(struct text line, char separator, struct fields 
     for (size_t i = 0; i < line.length; i += 16) {
         const char *block = line.bytes + i;
         unsigned inside = line.length - i < 16 ? (1u << (line.length - i)) - 1 : 0xffff;
-        unsigned found = bytes_between(block, separator, separator) & inside;
-        odd |= bytes_between(block, 0, '"') & inside & ~found;
-        for (; found != 0 && field < &ret_fields->at[FIELDS_MAX - 1]; found &= found - 1) {
+        unsigned found = bytes_equal(block, separator) & inside;
+        odd |= (bytes_equal(block, '"') | bytes_equal(block, '\0')) & inside;
+        if (field >= &ret_fields->at[FIELDS_MAX]) {
+            continue;
+        }
+        for (; found != 0; found &= found - 1) {
             const char *end = block + __builtin_ctz(found);
             *field++ = (struct text){start, (size_t)(end - start)};
             start = end + 1;
         }
     }
-    *field++ = (struct text){start, (size_t)(line.bytes + line.length - start)};
-    ret_fields->n = (size_t)(field - ret_fields->at);
+    *field++ = text_from(line, start);
+    size_t n = (size_t)(field - ret_fields->at);
+    ret_fields->n = n < FIELDS_MAX ? n : FIELDS_MAX;
     return odd == 0;
 }
-
-/* Splits at each `separator`, and trims the fields. */
-void fields_split_trimmed(struct text line, char separator, struct fields *ret_fields);
 
 /* Splits at runs of blanks and tabs. Returns false if the line has a comma or a NUL. */
 ALWAYS_INLINE bool fields_split_words(struct text line, struct fields *ret_fields)
@@ -141,9 +194,9 @@ ALWAYS_INLINE bool fields_split_words(struct text line, struct fields *ret_field
     for (size_t i = 0; i <= line.length; i += 16) {
         const char *block = line.bytes + i;
         unsigned inside = line.length - i < 16 ? (1u << (line.length - i)) - 1 : 0xffff;
-        unsigned found = bytes_between(block, ' ', ' ') | bytes_between(block, '\t', '\t') |
-                         bytes_between(block, '\r', '\r');
-        odd |= (bytes_between(block, ',', ',') | bytes_between(block, 0, 0)) & inside;
+        unsigned found =
+            bytes_equal(block, ' ') | bytes_equal(block, '\t') | bytes_equal(block, '\r');
+        odd |= (bytes_equal(block, ',') | bytes_equal(block, '\0')) & inside;
         /* The end of the line ends a word, too. */
         for (found = ((found & inside) | (inside + 1)) & 0xffff; found != 0; found &= found - 1) {
             size_t end = i + (size_t)__builtin_ctz(found);
@@ -155,6 +208,14 @@ ALWAYS_INLINE bool fields_split_words(struct text line, struct fields *ret_field
     }
     ret_fields->n = n;
     return odd == 0;
+}
+
+/* Splits as the plain format does: at commas, or at blanks if the line has no comma. The fields are
+ * not trimmed. Returns false if the line has a NUL. */
+ALWAYS_INLINE bool fields_split_plain(struct text line, struct fields *ret_fields)
+{
+    return fields_split_words(line, ret_fields) || fields_split(line, ',', ret_fields) ||
+           memchr(line.bytes, '\0', line.length) == NULL;
 }
 
 #endif

@@ -1,94 +1,118 @@
-/* The plain format: `KEY [SIZE [OP]]` on each line, or the columns that a first line names. */
+/* The plain format: `KEY [SIZE [OP]]` on each line. With a header, csv.c reads it.
+ *
+ * - Commas separate the fields, or blanks if the line has no comma.
+ * - KEY is any word. SIZE is in bytes. OP is r, w or d, or another usual word; the default is r.
+ * - Empty lines and lines that begin with # are skipped.
+ *
+ * It gets every file that no other format recognises, and so it is suspicious, unless the user has
+ * named it. */
+#include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/values.h"
 
-enum { COLUMN_KEY, COLUMN_SIZE, COLUMN_OP, COLUMNS };
+/* A longer last line without an end is not taken for a key. */
+#define OPEN_LINE_BYTES_MAX 4096
 
 struct plain {
-    size_t columns[COLUMNS];
+    bool only_numbers;   /* The first lines are those of a LIRS trace, whose marks may come later */
+    uint64_t n_requests; /* So far */
+    size_t n_fields_min; /* Of these */
     struct op_memo ops;
     struct fields fields;
 };
 
+/* Numbers stand for operations only where the user has named the column. */
 static char plain_op(struct text text)
 {
-    return text_is_among(text, "r read get ")        ? 'r'
-           : text_is_among(text, "w write put set ") ? 'w'
-           : text_is_among(text, "d delete ")        ? 'd'
-                                                     : 0;
+    return begins_with_digit(text) ? 0 : op_of_word(text);
 }
 
-static bool plain_split(struct text line, struct fields *fields)
+static int plain_refuse(struct parser *parser, const char *why)
 {
-    if (fields_split_words(line, fields)) {
-        return true;
+    const struct plain *plain = parser->state;
+    /* After many good lines it is a plain trace with a bad line, not another kind of CSV. */
+    bool advise = plain->n_requests < SAMPLE_LINES_MAX && plain->fields.n > 1;
+
+    return parser_fail_at_line(parser, why, advise ? COLUMNS_ADVICE : NULL);
+}
+
+/* Checks a line with more than three fields, or without an end. */
+static int plain_check_unusual(struct parser *parser)
+{
+    const struct plain *plain = parser->state;
+
+    for (size_t i = 3; i < plain->fields.n; i++) {
+        struct text extra = text_trim(plain->fields.at[i]);
+        if (text_begins(extra, "#")) {
+            break;
+        }
+        if (extra.length > 0) {
+            return parser_fail_at_line(parser, "the line has more fields than KEY SIZE OP",
+                                       COLUMNS_ADVICE "; --trace-format plain skips the others");
+        }
     }
-    fields_split_trimmed(line, ',', fields);
-    return memchr(line.bytes, '\0', line.length) == NULL;
-}
-
-static struct text plain_field(const struct plain *plain, size_t column)
-{
-    size_t i = plain->columns[column];
-
-    return i < plain->fields.n ? plain->fields.at[i] : (struct text){"", 0};
-}
-
-static int plain_parse(struct parser *parser, struct trace_record *record)
-{
-    struct plain *plain = parser->state;
-
-    if (parser->line_is_open && parser->line.length > 4096) {
+    if (parser->line_is_open && parser->line.length > OPEN_LINE_BYTES_MAX) {
         return parser_fail_at_line(parser, "the line is too long", NULL);
     }
-    if (!plain_split(parser->line, &plain->fields)) {
+    if (parser->line_is_open &&
+        line_seems_cut(plain->fields.n, plain->n_fields_min, plain->n_requests)) {
+        return parser_fail_at_line(parser, "the line has fewer fields than all before it", NULL);
+    }
+    return 0;
+}
+
+ALWAYS_INLINE int plain_parse(struct parser *parser, struct trace_record *record)
+{
+    struct plain *plain = parser->state;
+    const struct fields *fields = &plain->fields;
+
+    if (!fields_split_plain(parser->line, &plain->fields)) {
         return parser_fail_at_line(parser, "not text", NULL);
     }
-    if (plain->fields.n == 0) {
+    if (fields->n == 0) {
         return 0;
     }
-    struct text key = plain_field(plain, COLUMN_KEY), size = plain_field(plain, COLUMN_SIZE);
-    struct text op = plain_field(plain, COLUMN_OP);
+    struct text key = text_trim(fields->at[0]), size = {0}, op = {0};
     if (key.length == 0) {
-        return parser_fail_at_line(parser, "no key", NULL);
+        return plain_refuse(parser, "no key");
     }
-    *record =
-        (struct trace_record){hash_of_text(key), .size = 1, .op = 'r', .sized = size.length > 0};
-    if (record->sized && !number_parse_32(size, &record->size)) {
-        return parser_fail_at_line(parser, "the size is not a number below 2^32", NULL);
+    if (fields->n > 1) {
+        size = text_trim(fields->at[1]);
+        op = fields->n > 2 ? text_trim(fields->at[2]) : op;
+    } else if (plain->only_numbers && key.length == 1 && key.bytes[0] == '*') {
+        return 0;
+    }
+    *record = (struct trace_record){
+        .key_hash = hash_of_text(key), .size = 1, .op = 'r', .sized = size.length > 0};
+    if (size.length > 0 && !number_parse_32(size, &record->size)) {
+        return plain_refuse(parser, "the size is not a number below 2^32");
     }
     if (op.length > 0 && (record->op = op_parse(&plain->ops, op, plain_op)) == 0) {
-        return parser_fail_at_line(parser, "the operation must be r, w or d", NULL);
+        return plain_refuse(parser, "the operation must be r, w or d");
     }
+    if ((fields->n > 3 || parser->line_is_open) && !parser->named &&
+        plain_check_unusual(parser) != 0) {
+        return -1;
+    }
+    plain->n_fields_min = fields->n < plain->n_fields_min ? fields->n : plain->n_fields_min;
+    plain->n_requests++;
     return 1;
 }
 
 static int plain_start(struct parser *parser)
 {
-    static const char *const names[COLUMNS] = {"key", "size", "op"};
     struct plain *plain = parser->state;
-    struct text rest = {parser->input.at, (size_t)(parser->input.end - parser->input.at)}, line;
-    uint64_t n_lines = 0;
+    struct sample sample;
 
-    if (line_peek(&rest, true, &line, &n_lines)) {
-        (void)plain_split(line, &plain->fields);
-    }
-    for (size_t column = 0; column < COLUMNS; column++) {
-        plain->columns[column] = FIELDS_MAX;
-        for (size_t i = 0; i < plain->fields.n; i++) {
-            if (text_is(plain->fields.at[i], names[column])) {
-                plain->columns[column] = i;
-            }
-        }
-    }
-    if (plain->columns[COLUMN_KEY] != FIELDS_MAX) {
-        parser->input.at = parser->input.end - rest.length;
-        parser->line_number = n_lines;
+    plain->n_fields_min = 3;
+    if (parser->named) {
         return 0;
     }
-    for (size_t column = 0; column < COLUMNS; column++) {
-        plain->columns[column] = column;
+    sample_take(parser_window(parser), &sample);
+    plain->only_numbers = true;
+    for (size_t i = 0; i < sample.n; i++) {
+        plain->only_numbers &= text_is_number(text_trim(sample.lines[i]));
     }
-    return 0;
+    return foreign_refuse_lookalike(parser);
 }
 
 static long plain_read(struct parser *parser, struct trace_record *ret_records, size_t n)

@@ -34,6 +34,18 @@ bool text_is(struct text text, const char *word)
     return text.length == strlen(word) && strncasecmp(text.bytes, word, text.length) == 0;
 }
 
+bool text_has(struct text text, const char *part)
+{
+    size_t length = strlen(part);
+
+    for (size_t i = 0; i + length <= text.length; i++) {
+        if (strncasecmp(text.bytes + i, part, length) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool text_is_among(struct text text, const char *list)
 {
     for (const char *blank; (blank = strchr(list, ' ')) != NULL; list = blank + 1) {
@@ -43,4 +55,21 @@ bool text_is_among(struct text text, const char *list)
         }
     }
     return false;
+}
+
+char op_of_word(struct text text)
+{
+    /* The numbers are SCSI's READ and WRITE of 10, 12 and 16 bytes, in hexadecimal. */
+    if (text_is_among(text, "r read get gets gat gats get_lease mget head lookup load fetch select "
+                            "hit miss ra rs rm rd 28 a8 88 0x28 0xa8 0x88 ")) {
+        return 'r';
+    }
+    if (text_is_among(text, "w write put set set_lease add replace cas append prepend incr decr "
+                            "touch setex mset post patch insert update store ws wm wr 2a aa 8a "
+                            "0x2a 0xaa 0x8a ")) {
+        return 'w';
+    }
+    return text_is_among(text, "d delete del remove erase unlink purge invalidate discard trim ")
+               ? 'd'
+               : 0;
 }

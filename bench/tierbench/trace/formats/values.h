@@ -67,8 +67,14 @@ ALWAYS_INLINE bool number_parse_32(struct text text, uint32_t *ret_number)
 
 bool text_is_number(struct text text);
 
-/* Compares without regard to case. */
+static inline bool begins_with_digit(struct text text)
+{
+    return text.length > 0 && text.bytes[0] >= '0' && text.bytes[0] <= '9';
+}
+
+/* These compare without regard to case. */
 bool text_is(struct text text, const char *word);
+bool text_has(struct text text, const char *part);
 
 ALWAYS_INLINE uint64_t hash_of_text(struct text text)
 {
@@ -98,6 +104,9 @@ ALWAYS_INLINE char op_parse(struct op_memo *memo, struct text text, char (*look_
     }
     return entry->op;
 }
+
+/* For op_parse(): the usual words of caches, HTTP and block devices. Returns r, w, d or 0. */
+char op_of_word(struct text text);
 
 /* Is the text one of the words in `list`, without regard to case? Each has a blank behind it. */
 bool text_is_among(struct text text, const char *list);

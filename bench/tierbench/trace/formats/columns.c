@@ -1,0 +1,388 @@
+/* Reads --columns, and matches it with the first lines of a file. Titles and comments may precede
+ * the header. What the user leaves open is guessed from these lines. */
+#include "tierbench/trace/formats/columns.h"
+
+#include "tierbench/trace/formats/table.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#define OPTION_BYTES_MAX 1024
+#define TITLES_MAX       8
+
+static const char *const column_names[COLUMNS] = {"key",  "key", "key",  "key",
+                                                  "size", "op",  "time", "ttl"};
+
+/* What --columns says, beyond that which it stores in `struct columns`. */
+struct wish {
+    char text[OPTION_BYTES_MAX + INPUT_PADDING_BYTES];
+    struct text names[COLUMNS]; /* Empty for a column that is absent or has a number */
+    bool has_names;
+    enum { HEADER_GUESS, HEADER_YES, HEADER_NO } header;
+    size_t n_fields_min;
+};
+
+bool field_is_missing(struct text field)
+{
+    return field.length == 0 || text_is_among(field, "- null none nil na n/a nan \\N ");
+}
+
+static void columns_clear(struct columns *columns)
+{
+    *columns = (struct columns){0};
+    for (size_t column = 0; column < COLUMNS; column++) {
+        columns->at[column] = COLUMN_ABSENT;
+    }
+}
+
+/* Of a name such as time_ms. */
+static enum time_unit unit_of_name(struct text name)
+{
+    const char *bar = memrchr(name.bytes, '_', name.length);
+
+    return bar == NULL ? UNIT_UNKNOWN : time_unit_of(text_from(name, bar + 1));
+}
+
+/* Sets the units that are still unknown, by the header or else by the first row. */
+static void settle_units(struct columns *columns, struct text first_row)
+{
+    size_t time = columns->at[COLUMN_TIME], ttl = columns->at[COLUMN_TTL];
+    struct fields fields = {0};
+
+    if (columns->header.length > 0) {
+        (void)table_split(columns->header, columns->separator, &fields);
+    }
+    if (columns->time_unit == UNIT_UNKNOWN && time < fields.n) {
+        columns->time_unit = unit_of_name(fields.at[time]);
+    }
+    if (columns->ttl_unit == UNIT_UNKNOWN && ttl < fields.n) {
+        columns->ttl_unit = unit_of_name(fields.at[ttl]);
+    }
+    (void)table_split(first_row, columns->separator, &fields);
+    if (columns->time_unit == UNIT_UNKNOWN) {
+        columns->time_unit = time < fields.n ? time_unit_guess(fields.at[time]) : UNIT_S;
+    }
+    columns->ttl_unit = columns->ttl_unit == UNIT_UNKNOWN ? UNIT_S : columns->ttl_unit;
+}
+
+static bool find_plain_names(struct text line, char separator, struct columns *columns)
+{
+    static const char *const names[COLUMNS] = {
+        [COLUMN_KEY] = "key ",
+        [COLUMN_SIZE] = "size ",
+        [COLUMN_OP] = "op ",
+        [COLUMN_TIME] = "time timestamp time_s time_ms time_us time_ns timestamp_s timestamp_ms "
+                        "timestamp_us timestamp_ns ",
+        [COLUMN_TTL] = "ttl ttl_s ttl_ms ",
+    };
+    struct fields fields;
+
+    if (table_split(line, separator, &fields) == NULL) {
+        (void)fields_split_plain(line, &fields);
+    }
+    columns_clear(columns);
+    for (size_t i = 0; i < fields.n; i++) {
+        /* Several tabs in a row align words, and a first key such as key|1 is no header. */
+        if ((separator == '\t' && i > 0 && fields.at[i].length == 0) ||
+            ((separator == ';' || separator == '|') && begins_with_digit(fields.at[i]))) {
+            return false;
+        }
+        for (size_t column = 0; column < COLUMNS; column++) {
+            if (names[column] != NULL && text_is_among(text_trim(fields.at[i]), names[column])) {
+                columns->at[column] = i;
+            }
+        }
+    }
+    columns->separator = separator;
+    columns->n_fields = fields.n;
+    return columns->at[COLUMN_KEY] != COLUMN_ABSENT;
+}
+
+/* The plain format skips the columns that it cannot use. */
+static void drop_unusable(struct columns *columns, struct text first_row)
+{
+    size_t time = columns->at[COLUMN_TIME], ttl = columns->at[COLUMN_TTL];
+    struct fields fields;
+    uint64_t time_us;
+    uint32_t ttl_s;
+
+    (void)table_split(first_row, columns->separator, &fields);
+    if (time >= fields.n || !time_parse(fields.at[time], columns->time_unit, &time_us)) {
+        columns->at[COLUMN_TIME] = COLUMN_ABSENT;
+    }
+    if (ttl < fields.n && !field_is_missing(fields.at[ttl]) &&
+        !ttl_parse(fields.at[ttl], columns->ttl_unit, &ttl_s)) {
+        columns->at[COLUMN_TTL] = COLUMN_ABSENT;
+    }
+}
+
+bool columns_of_header(struct text head, struct columns *ret_columns)
+{
+    struct sample sample;
+
+    sample_take(head, &sample);
+    for (const char *separator = ",;\t| "; *separator != '\0' && sample.n > 0; separator++) {
+        struct text line = sample.lines[0];
+        bool applies = *separator == ' ' ? memchr(line.bytes, ',', line.length) == NULL
+                                         : memchr(line.bytes, *separator, line.length) != NULL;
+        if (applies && find_plain_names(line, *separator, ret_columns)) {
+            ret_columns->header = line;
+            ret_columns->skip = line.bytes;
+            settle_units(ret_columns, sample.lines[sample.n > 1]);
+            drop_unusable(ret_columns, sample.lines[sample.n > 1]);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* These return NULL, or what is wrong with one item of --columns. */
+
+static const char *take_separator(struct text value, struct columns *columns)
+{
+    static const char *const names[] = {"comma ", "semicolon ; ", "tab ", "bar | ", "blank space "};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (text_is_among(value, names[i])) {
+            columns->separator = ",;\t| "[i];
+            return NULL;
+        }
+    }
+    return "the separator must be comma, semicolon, tab, bar or blank";
+}
+
+static const char *take_column(enum column column, struct text value, struct wish *wish,
+                               struct columns *columns)
+{
+    const char *colon = memrchr(value.bytes, ':', value.length);
+    uint64_t number;
+
+    if (colon != NULL && (column == COLUMN_TIME || column == COLUMN_TTL)) {
+        struct text unit_name = text_from(value, colon + 1);
+        enum time_unit unit = time_unit_of(unit_name);
+        if (unit == UNIT_UNKNOWN && !text_is_among(unit_name, "iso iso8601 ")) {
+            return "the unit must be s, ms, us or ns";
+        }
+        *(column == COLUMN_TIME ? &columns->time_unit : &columns->ttl_unit) = unit;
+        value.length = (size_t)(colon - value.bytes);
+    }
+    if (value.length == 0) {
+        return "the number or name of the column is missing";
+    }
+    if (!number_parse(value, &number)) {
+        wish->names[column] = value;
+        wish->has_names = true;
+        return NULL;
+    }
+    if (number == 0 || number > FIELDS_MAX) {
+        return "columns count from 1 to 256";
+    }
+    columns->at[column] = number - 1;
+    wish->n_fields_min = number > wish->n_fields_min ? number : wish->n_fields_min;
+    return NULL;
+}
+
+static bool is_wished(const struct wish *wish, const struct columns *columns, size_t column)
+{
+    return wish->names[column].length > 0 || columns->at[column] != COLUMN_ABSENT;
+}
+
+static const char *take_item(struct text item, struct wish *wish, struct columns *columns)
+{
+    const char *equals = memchr(item.bytes, '=', item.length);
+    const char *why = "it must be key, size, op, time, ttl, header or separator, then =";
+
+    if (equals == NULL) {
+        return why;
+    }
+    struct text name = text_trim((struct text){item.bytes, (size_t)(equals - item.bytes)});
+    struct text value = text_trim(text_from(item, equals + 1));
+    if (text_is(name, "separator")) {
+        return take_separator(value, columns);
+    }
+    if (text_is(name, "header")) {
+        wish->header = text_is(value, "yes") ? HEADER_YES : HEADER_NO;
+        return text_is_among(value, "yes no ") ? NULL : "header must be yes or no";
+    }
+    for (enum column column = 0; column < COLUMNS; column++) {
+        if (text_is(name, column_names[column])) {
+            if (!is_wished(wish, columns, column)) {
+                return take_column(column, value, wish, columns);
+            }
+            why = "it is given too often";
+        }
+    }
+    return why;
+}
+
+static int wish_parse(struct parser *parser, struct wish *wish, struct columns *columns)
+{
+    size_t length = strlen(parser->columns);
+    struct fields items;
+
+    if (length > OPTION_BYTES_MAX) {
+        return parser_fail(parser, "--columns is longer than %d bytes", OPTION_BYTES_MAX);
+    }
+    (void)fields_split((struct text){memcpy(wish->text, parser->columns, length), length}, ',',
+                       &items);
+    for (size_t i = 0; i < items.n; i++) {
+        const char *why = items.at[i].length == 0 ? NULL : take_item(items.at[i], wish, columns);
+        if (why != NULL) {
+            return parser_fail(parser, "--columns %.*s: %s", (int)items.at[i].length,
+                               items.at[i].bytes, why);
+        }
+    }
+    if (wish->has_names && wish->header == HEADER_NO) {
+        return parser_fail(parser, "--columns needs numbers, not names, with header=no");
+    }
+    return is_wished(wish, columns, COLUMN_KEY) ? 0 : parser_fail(parser, "--columns names no key");
+}
+
+/* Looks for the wished names in a line. Returns how many it lacks, and the first of them. */
+static size_t match_names(struct text line, const struct wish *wish, struct columns *columns,
+                          struct text *ret_lacking)
+{
+    struct fields fields;
+    size_t n_lacking = 0;
+
+    (void)table_split(line, columns->separator, &fields);
+    columns->n_fields = fields.n;
+    for (size_t column = 0; column < COLUMNS; column++) {
+        struct text name = wish->names[column];
+        size_t found = COLUMN_ABSENT;
+        /* The first name in the same case wins, or else the first in another. */
+        for (size_t i = 0; i < 2 * fields.n && found == COLUMN_ABSENT && name.length > 0; i++) {
+            struct text field = text_trim(fields.at[i % fields.n]);
+            if (field.length == name.length &&
+                (i < fields.n ? strncmp : strncasecmp)(field.bytes, name.bytes, name.length) == 0) {
+                found = i % fields.n;
+            }
+        }
+        if (name.length > 0) {
+            columns->at[column] = found;
+            *ret_lacking = found == COLUMN_ABSENT && n_lacking++ == 0 ? name : *ret_lacking;
+        }
+    }
+    return n_lacking;
+}
+
+/* The header is the first line with all names. It may be a comment. Returns 0 or -1. */
+static int find_named_header(struct parser *parser, const struct wish *wish,
+                             const struct sample *sample, struct columns *columns)
+{
+    struct text rest = parser_window(parser), closest = sample->lines[0], lacking = {"", 0};
+    size_t n_lacking_min = match_names(closest, wish, columns, &lacking);
+
+    for (size_t i = 0; i < SAMPLE_LINES_MAX && rest.length > 0; i++) {
+        struct text line = text_take_line(&rest), name = {"", 0};
+        line = text_from(line, line.bytes + text_begins(line, "#"));
+        size_t n_lacking = match_names(line, wish, columns, &name);
+        if (n_lacking == 0) {
+            columns->header = line;
+            columns->skip = line.bytes;
+            return 0;
+        }
+        if (n_lacking < n_lacking_min) {
+            n_lacking_min = n_lacking;
+            closest = line;
+            lacking = name;
+        }
+    }
+    char why[160];
+    snprintf(why, sizeof(why), "the header has no column %.*s", (int)lacking.length, lacking.bytes);
+    line_advance_to(parser, closest.bytes);
+    return parser_fail_at_line(parser, why, NULL);
+}
+
+/* A header has no numbers and no operation. It has a word where a number or an operation belongs,
+ * or where the next line has a number, or it calls the key by a usual name. */
+static bool looks_like_header(const struct columns *columns, const struct fields *first,
+                              const struct fields *second)
+{
+    bool has_name = false;
+
+    for (size_t i = 0; i < first->n; i++) {
+        struct text field = first->at[i];
+        if (begins_with_digit(field) || (i == columns->at[COLUMN_OP] && op_of_word(field) != 0)) {
+            return false;
+        }
+        bool typed =
+            i < second->n && i != columns->at[COLUMN_KEY] && begins_with_digit(second->at[i]);
+        for (size_t column = COLUMN_SIZE; column < COLUMNS; column++) {
+            typed |= columns->at[column] == i;
+        }
+        has_name |= typed && !field_is_missing(field);
+        has_name |= i == columns->at[COLUMN_KEY] &&
+                    text_is_among(field, "key id object obj_id object_id url uri path name block "
+                                         "lbn lba offset address page item ");
+    }
+    return has_name;
+}
+
+/* Counts the fields that are not empty. */
+static size_t count_filled(const struct fields *fields)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < fields->n; i++) {
+        n += fields->at[i].length > 0;
+    }
+    return n;
+}
+
+/* For columns that have numbers. */
+static void guess_header(const struct wish *wish, const struct sample *sample,
+                         struct columns *columns)
+{
+    struct fields first, second = {0};
+    size_t i = 0;
+
+    /* A title has one field. It is skipped only if a header follows. */
+    (void)table_split(sample->lines[0], columns->separator, &first);
+    while (count_filled(&first) < 2 && i + 1 < sample->n && i < TITLES_MAX) {
+        (void)table_split(sample->lines[++i], columns->separator, &first);
+    }
+    if (count_filled(&first) < 2) {
+        i = 0;
+        (void)table_split(sample->lines[0], columns->separator, &first);
+    }
+    if (i + 1 < sample->n) {
+        (void)table_split(sample->lines[i + 1], columns->separator, &second);
+    }
+    columns->n_fields = first.n;
+    if (wish->header == HEADER_YES ||
+        (wish->header == HEADER_GUESS && looks_like_header(columns, &first, &second))) {
+        columns->header = sample->lines[i];
+        columns->skip = columns->header.bytes;
+    }
+}
+
+int columns_of_option(struct parser *parser, struct columns *ret_columns)
+{
+    struct wish wish = {0};
+    struct sample sample;
+
+    columns_clear(ret_columns);
+    if (wish_parse(parser, &wish, ret_columns) != 0) {
+        return -1;
+    }
+    sample_take(parser_window(parser), &sample);
+    if (sample.n == 0) {
+        return parser_fail(parser, "the trace is empty: no request is in its first 128 KiB");
+    }
+    if (ret_columns->separator == 0) {
+        ret_columns->separator = table_guess_separator(&sample, wish.n_fields_min);
+    }
+    if (!wish.has_names) {
+        guess_header(&wish, &sample, ret_columns);
+    } else if (find_named_header(parser, &wish, &sample, ret_columns) != 0) {
+        return -1;
+    }
+    size_t first = 0;
+    while (first + 1 < sample.n && ret_columns->skip != NULL &&
+           sample.lines[first].bytes <= ret_columns->skip) {
+        first++;
+    }
+    settle_units(ret_columns, sample.lines[first]);
+    return 0;
+}

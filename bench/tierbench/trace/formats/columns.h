@@ -1,0 +1,39 @@
+/* Finds the separator, the header and the columns of a CSV file. */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_COLUMNS_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_COLUMNS_H
+
+#include "tierbench/trace/formats/times.h"
+
+/* A key may be joined from several columns. */
+enum column {
+    COLUMN_KEY,
+    COLUMN_KEY_2,
+    COLUMN_KEY_3,
+    COLUMN_KEY_4,
+    COLUMN_SIZE,
+    COLUMN_OP,
+    COLUMN_TIME,
+    COLUMN_TTL,
+    COLUMNS
+};
+#define COLUMN_ABSENT FIELDS_MAX
+
+struct columns {
+    char separator;     /* As for table_split() */
+    size_t at[COLUMNS]; /* From 0, or COLUMN_ABSENT */
+    enum time_unit time_unit, ttl_unit;
+    size_t n_fields;    /* Of the header, or else of the first row */
+    struct text header; /* In the window; empty if there is none */
+    const char *skip;   /* A byte of the last line before the rows, or NULL */
+};
+
+/* By the header of the plain format: the first line has a field `key`. Returns false without. */
+bool columns_of_header(struct text head, struct columns *ret_columns);
+
+/* By the text of --columns. Returns 0 or -1. */
+int columns_of_option(struct parser *parser, struct columns *ret_columns);
+
+/* Is the field empty, or one of the words with which programs write that? */
+bool field_is_missing(struct text field);
+
+#endif

@@ -1,0 +1,250 @@
+/* A CSV file whose columns the user has named, or whose header has a field `key`.
+ *
+ * The second is the plain format with a header, and is lenient: a row may lack fields at its end,
+ * each row may have commas or blanks, a quote need not be closed, and a time or TTL that cannot be
+ * read is skipped. With --columns these are errors. */
+#include "tierbench/trace/formats/columns.h"
+#include "tierbench/trace/formats/foreign.h"
+#include "tierbench/trace/formats/table.h"
+
+#define HEADER_BYTES_MAX 4096
+
+struct csv {
+    struct columns columns;
+    bool lenient;
+    size_t n_fields_needed;
+    char header[HEADER_BYTES_MAX]; /* Files that were joined repeat it */
+    size_t header_length;          /* 0 if there is none, or it is too long */
+
+    uint64_t n_requests;
+    size_t n_fields_min; /* Of these requests */
+    uint64_t time_us;    /* Of the last one */
+    struct op_memo ops;
+    struct fields fields;
+    char key[INPUT_KEPT_BYTES_MAX + INPUT_PIECE_BYTES +
+             TABLE_ROW_MORE_BYTES]; /* For one with quotes inside */
+};
+
+static bool csv_recognises(struct text head)
+{
+    struct columns columns;
+
+    return columns_of_header(head, &columns);
+}
+
+ALWAYS_INLINE bool has(const struct csv *csv, enum column column)
+{
+    return csv->columns.at[column] < csv->fields.n;
+}
+
+ALWAYS_INLINE struct text field(const struct csv *csv, enum column column)
+{
+    return text_trim(csv->fields.at[csv->columns.at[column]]);
+}
+
+/* Makes single quotes of the doubled ones in a quoted key. */
+static void unescape_key(struct csv *csv, struct text line)
+{
+    if (!has(csv, COLUMN_KEY)) {
+        return;
+    }
+    struct text *key = &csv->fields.at[csv->columns.at[COLUMN_KEY]];
+    if (key->bytes == line.bytes || key->bytes[-1] != '"' ||
+        memchr(key->bytes, '"', key->length) == NULL) {
+        return;
+    }
+    size_t n = 0;
+    for (size_t i = 0; i < key->length; i += 1 + (key->bytes[i] == '"')) {
+        csv->key[n++] = key->bytes[i];
+    }
+    *key = (struct text){csv->key, n};
+}
+
+/* Splits a line that has a quote or a NUL, or not the usual number of fields. Returns 0 or -1. */
+static int split_unusual(struct parser *parser)
+{
+    struct csv *csv = parser->state;
+    char separator = csv->columns.separator;
+
+    if (memchr(parser->line.bytes, '\0', parser->line.length) != NULL) {
+        return parser_fail_at_line(parser, "not text", NULL);
+    }
+    int result = table_split_line(parser, separator, &csv->fields);
+    if (result < 0) {
+        return -1;
+    }
+    if (result == 0 && !csv->lenient) {
+        return parser_fail_at_line(parser, "a quote is not closed", NULL);
+    }
+    bool other_separator = separator == ','    ? csv->fields.n == 1
+                           : separator == '\t' ? csv->fields.n != csv->columns.n_fields
+                                               : separator == ' ';
+    if (csv->lenient && (result == 0 || other_separator)) {
+        (void)fields_split_plain(parser->line, &csv->fields);
+    } else {
+        unescape_key(csv, parser->line);
+    }
+    return 0;
+}
+
+ALWAYS_INLINE int csv_split(struct parser *parser)
+{
+    struct csv *csv = parser->state;
+    struct text line = parser->line;
+    bool simple = csv->columns.separator != ' '
+                      ? fields_split(line, csv->columns.separator, &csv->fields)
+                      : fields_split_words(line, &csv->fields) &&
+                            memchr(line.bytes, '"', line.length) == NULL;
+
+    return simple && (csv->fields.n == csv->columns.n_fields || !csv->lenient)
+               ? 0
+               : split_unusual(parser);
+}
+
+/* Programs that compute with fractions write 512.0. */
+static bool size_parse_unusual(struct text text, uint32_t *ret_size)
+{
+    const char *point = memchr(text.bytes, '.', text.length);
+
+    /* Three zeros may also be thousands. */
+    return point != NULL && text_is_among(text_from(text, point), ".0 .00 ") &&
+           number_parse_32((struct text){text.bytes, (size_t)(point - text.bytes)}, ret_size);
+}
+
+/* Reads all but the key. Returns NULL, or why the row is no request. */
+ALWAYS_INLINE const char *csv_convert(struct csv *csv, struct trace_record *record)
+{
+    if (has(csv, COLUMN_SIZE)) {
+        struct text text = field(csv, COLUMN_SIZE);
+        record->sized = text.length > 0 && (number_parse_32(text, &record->size) ||
+                                            size_parse_unusual(text, &record->size));
+        if (!record->sized && !field_is_missing(text)) {
+            return "the size is not a number below 2^32";
+        }
+    }
+    if (has(csv, COLUMN_OP)) {
+        struct text text = field(csv, COLUMN_OP);
+        if (text.length > 0 && (record->op = op_parse(&csv->ops, text, op_of_word)) == 0) {
+            return "the operation must be r, w or d, or a word such as get, set or delete";
+        }
+    }
+    if (has(csv, COLUMN_TIME)) {
+        struct text text = field(csv, COLUMN_TIME);
+        uint64_t time_us;
+        if (time_parse(text, csv->columns.time_unit, &time_us)) {
+            csv->time_us = time_us;
+        } else if (!csv->lenient && (csv->n_requests == 0 || !field_is_missing(text))) {
+            return "the time is neither a number in its unit nor ISO 8601";
+        }
+    }
+    record->time_us = csv->time_us;
+    if (has(csv, COLUMN_TTL)) {
+        struct text text = field(csv, COLUMN_TTL);
+        if (text.length > 0 && !ttl_parse(text, csv->columns.ttl_unit, &record->ttl_s) &&
+            !csv->lenient && !field_is_missing(text)) {
+            return "the TTL is not a number";
+        }
+    }
+    return NULL;
+}
+
+/* Spreadsheets write empty rows as separators alone. */
+static int csv_refuse(struct parser *parser, const char *why)
+{
+    const struct csv *csv = parser->state;
+
+    for (size_t i = 0; i < csv->fields.n; i++) {
+        if (text_trim(csv->fields.at[i]).length > 0) {
+            return parser_fail_at_line(parser, why, NULL);
+        }
+    }
+    return 0;
+}
+
+ALWAYS_INLINE int csv_parse(struct parser *parser, struct trace_record *record)
+{
+    struct csv *csv = parser->state;
+    struct text line = parser->line;
+
+    if (line.length == csv->header_length && line.bytes[0] == csv->header[0] &&
+        memcmp(line.bytes, csv->header, line.length) == 0) {
+        return 0;
+    }
+    if (csv_split(parser) != 0) {
+        return -1;
+    }
+    size_t n = csv->fields.n;
+    if (n < csv->n_fields_needed) {
+        return csv_refuse(parser, "the line has too few fields for --columns");
+    }
+    if (parser->line_is_open && !parser->named && n < csv->columns.n_fields &&
+        line_seems_cut(n, csv->n_fields_min, csv->n_requests)) {
+        return csv_refuse(parser, "the line has fewer fields than all before it");
+    }
+    struct text key = has(csv, COLUMN_KEY) ? field(csv, COLUMN_KEY) : (struct text){0};
+    if (key.length == 0) {
+        return csv_refuse(parser, "no key");
+    }
+    *record = (struct trace_record){.key_hash = hash_of_text(key), .size = 1, .op = 'r'};
+    for (enum column part = COLUMN_KEY_2; part <= COLUMN_KEY_4 && has(csv, part); part++) {
+        record->key_hash = hash_of_number(record->key_hash) + hash_of_text(field(csv, part));
+    }
+    const char *why = csv_convert(csv, record);
+    if (why != NULL) {
+        return csv_refuse(parser, why);
+    }
+    csv->n_fields_min = n < csv->n_fields_min ? n : csv->n_fields_min;
+    csv->n_requests++;
+    return 1;
+}
+
+static int csv_start(struct parser *parser)
+{
+    struct csv *csv = parser->state;
+    struct columns *columns = &csv->columns;
+
+    csv->lenient = parser->columns == NULL;
+    if (csv->lenient && !columns_of_header(parser_window(parser), columns)) {
+        line_advance_to(parser, parser->input.at);
+        return parser_fail_at_line(parser, "no column is named key", COLUMNS_ADVICE);
+    }
+    if (!csv->lenient && columns_of_option(parser, columns) != 0) {
+        return -1;
+    }
+    for (size_t column = 0; column < COLUMNS && !csv->lenient; column++) {
+        size_t at = columns->at[column];
+        if (at != COLUMN_ABSENT && at >= csv->n_fields_needed) {
+            csv->n_fields_needed = at + 1;
+        }
+    }
+    /* In a single column, the header's word may be a key as well. */
+    if (columns->header.length > 0 && columns->header.length <= HEADER_BYTES_MAX &&
+        columns->n_fields > 1) {
+        csv->header_length = columns->header.length;
+        memcpy(csv->header, columns->header.bytes, csv->header_length);
+    }
+    if (columns->skip != NULL) {
+        line_advance_to(parser, columns->skip);
+    }
+    csv->n_fields_min = FIELDS_MAX;
+    parser->traits.format = csv->lenient ? format_plain.name : format_csv.name;
+    parser->traits.plain = csv->lenient;
+    parser->traits.sizes = columns->at[COLUMN_SIZE] != COLUMN_ABSENT;
+    parser->traits.ops = columns->at[COLUMN_OP] != COLUMN_ABSENT;
+    parser->traits.times = columns->at[COLUMN_TIME] != COLUMN_ABSENT;
+    parser->traits.ttls = columns->at[COLUMN_TTL] != COLUMN_ABSENT;
+    return 0;
+}
+
+static long csv_read(struct parser *parser, struct trace_record *ret_records, size_t n)
+{
+    return lines_read(parser, ret_records, n, csv_parse);
+}
+
+const struct trace_format format_csv = {
+    .name = "csv",
+    .state_bytes = sizeof(struct csv),
+    .recognises = csv_recognises,
+    .start = csv_start,
+    .read = csv_read,
+};

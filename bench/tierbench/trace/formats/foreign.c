@@ -1,0 +1,183 @@
+/* Knows files that users mistake for traces, by their magic numbers or by their first lines. The
+ * second is a guess, which --trace-format plain overrides. */
+#include "tierbench/trace/formats/foreign.h"
+
+#include "tierbench/trace/formats/codec.h"
+#include "tierbench/trace/formats/times.h"
+
+#define PIPE_ADVICE  "the file is %s; pipe it in: %s | tierbench ... --trace -"
+#define PLAIN_ADVICE "if it is a plain trace, add --trace-format plain"
+
+static size_t count_byte(struct text text, char byte)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < text.length; i++) {
+        n += text.bytes[i] == byte;
+    }
+    return n;
+}
+
+int foreign_refuse_wrapped(struct parser *parser)
+{
+    static const struct {
+        size_t offset, length;
+        const char *magic, *what, *command;
+    } kinds[] = {
+        {4, 6, "1AY&SY", "compressed with bzip2", "bzip2 -dc FILE"},
+        {0, 4, "\x04\x22\x4d\x18", "compressed with lz4", "lz4 -dc FILE"},
+        {0, 3, "\x1f\x9d\x90", "compressed with compress", "gzip -dc FILE"},
+        {0, 4, "PK\x03\x04", "a zip archive", "unzip -p FILE MEMBER"},
+        {0, 6, "7z\xbc\xaf\x27\x1c", "a 7z archive", "7z e -so FILE MEMBER"},
+        {257, 6, "ustar\0", "a tar archive", "tar -xOf FILE MEMBER"},
+        {257, 8, "ustar  \0", "a tar archive", "tar -xOf FILE MEMBER"},
+        {0, 2, "\xff\xfe", "text in UTF-16", "iconv -f UTF-16 -t UTF-8 FILE"},
+        {0, 2, "\xfe\xff", "text in UTF-16", "iconv -f UTF-16 -t UTF-8 FILE"},
+    };
+    struct text head = parser_window(parser);
+
+    if (codec_of(head.bytes, head.length) != NULL) {
+        return parser_fail(parser, PIPE_ADVICE, "compressed twice", "zstd -dc FILE");
+    }
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (head.length >= kinds[i].offset + kinds[i].length &&
+            memcmp(head.bytes + kinds[i].offset, kinds[i].magic, kinds[i].length) == 0) {
+            return parser_fail(parser, PIPE_ADVICE, kinds[i].what, kinds[i].command);
+        }
+    }
+    if (memchr(head.bytes, '\n', head.length) == NULL && count_byte(head, '\0') == 0 &&
+        count_byte(text_trim(head), '\r') > 0) {
+        return parser_fail(parser, PIPE_ADVICE, "text whose lines end with CR alone",
+                           "tr '\\r' '\\n' < FILE");
+    }
+    return 0;
+}
+
+/* Returns the first control byte if they are frequent, or NULL. */
+static const char *find_binary(struct text head)
+{
+    const char *first = NULL;
+    size_t n = 0, length = head.length < 4096 ? head.length : 4096;
+
+    for (size_t i = 0; i < length; i++) {
+        char byte = head.bytes[i];
+        if ((unsigned char)byte < ' ' && byte != '\n' && !is_blank(byte)) {
+            first = n++ == 0 ? &head.bytes[i] : first;
+        }
+    }
+    /* Keys may have a control byte as a separator, but not many different ones. */
+    return n > length / 32 && count_byte((struct text){head.bytes, length}, *first) < n ? first
+                                                                                        : NULL;
+}
+
+/* Keys such as {user1}:name and [::1] are not JSON. */
+static bool is_json(struct text line)
+{
+    if (line.bytes[0] != '{' && line.bytes[0] != '[') {
+        return false;
+    }
+    struct text rest = text_trim(text_from(line, line.bytes + 1));
+    return rest.length == 0 || (rest.bytes[0] != '\0' && strchr("\"{[]}", rest.bytes[0]) != NULL) ||
+           (line.bytes[0] == '[' && text_end(line)[-1] == ']' && count_byte(line, ',') > 0);
+}
+
+static bool is_markup(struct text line, struct text head)
+{
+    return line.bytes[0] == '<' && (text_begins(line, "<!") || text_begins(line, "<?") ||
+                                    memmem(head.bytes, head.length, "</", 2) != NULL);
+}
+
+/* Has each line the same number of separators, at least `n_min`, and the last one a number between
+ * them? */
+static bool is_separated_by(const struct sample *sample, char separator, size_t n_min)
+{
+    size_t n = count_byte(sample->lines[0], separator);
+    struct fields fields;
+
+    for (size_t i = 0; i < sample->n; i++) {
+        if (n < n_min || count_byte(sample->lines[i], separator) != n) {
+            return false;
+        }
+    }
+    (void)fields_split(sample->lines[sample->n - 1], separator, &fields);
+    for (size_t i = 0; i < fields.n && fields.n > 1; i++) {
+        if (text_is_number(fields.at[i]) || (i > 0 && op_of_word(fields.at[i]) != 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Is the first of several columns a clock? It never steps back, while the second column varies. It
+ * also shows dates of our age, or it stands still where the second column changes. */
+static bool begins_with_clock(struct text head)
+{
+    uint64_t previous_us = 0, previous_second = 0;
+    size_t n = 0, n_changes = 0, n_still = 0, n_dates = 0;
+    struct fields fields;
+
+    while (head.length > 0) {
+        struct text line = text_take_line(&head);
+        (void)fields_split_plain(line, &fields);
+        if (fields.n == 0 || line.bytes[0] == '#' || (head.length == 0 && n > SAMPLE_LINES_MAX)) {
+            continue;
+        }
+        struct text first = text_trim(fields.at[0]);
+        uint64_t time_us;
+        if (fields.n < 2 || !time_parse(first, time_unit_guess(first), &time_us) ||
+            time_us < previous_us) {
+            return false;
+        }
+        uint64_t second = hash_of_text(fields.at[1]);
+        n_changes += n > 0 && second != previous_second;
+        n_still += n > 0 && second != previous_second && time_us == previous_us;
+        n_dates += time_us / 1000000 >= 1000000000 && time_us / 1000000 < 2200000000;
+        previous_us = time_us;
+        previous_second = second;
+        n++;
+    }
+    return (n_dates == n && n_changes >= 2) || (n_still >= 8 && n_still > n / 4);
+}
+
+static int refuse_at(struct parser *parser, const char *at, const char *why, const char *advice)
+{
+    line_advance_to(parser, at);
+    return parser_fail_at_line(parser, why, advice);
+}
+
+int foreign_refuse_lookalike(struct parser *parser)
+{
+    struct text head = parser_window(parser);
+    const char *binary = find_binary(head);
+    struct sample sample;
+
+    if (binary != NULL) {
+        return refuse_at(parser, binary, "not text, and not oracleGeneral", NULL);
+    }
+    sample_take(head, &sample);
+    if (sample.n == 0) {
+        return 0;
+    }
+    struct text first = text_trim(sample.lines[0]);
+    if (is_json(first)) {
+        return refuse_at(parser, first.bytes, "this looks like JSON, not like a trace",
+                         PLAIN_ADVICE);
+    }
+    if (is_markup(first, head)) {
+        return refuse_at(parser, first.bytes, "this looks like HTML or XML, not like a trace",
+                         PLAIN_ADVICE);
+    }
+    if (text_begins(first, "version https://git-lfs.")) {
+        return refuse_at(parser, first.bytes, "this is only a pointer of Git LFS",
+                         "get the trace with git lfs pull");
+    }
+    if (is_separated_by(&sample, ';', 1) || is_separated_by(&sample, '|', 2)) {
+        return refuse_at(parser, first.bytes, "this looks like a CSV with unknown columns",
+                         COLUMNS_ADVICE "; " PLAIN_ADVICE);
+    }
+    if (begins_with_clock(head)) {
+        return refuse_at(parser, first.bytes, "the first column looks like a time, not like a key",
+                         COLUMNS_ADVICE "; " PLAIN_ADVICE);
+    }
+    return 0;
+}

@@ -1,0 +1,48 @@
+/* The traces of the papers on LIRS and CLOCK-Pro (.trc): the number of a block on each line. A line
+ * with * marks a point in time and is no request. Without such a line it is a plain trace, and so
+ * the keys have the same hashes. */
+#include "tierbench/trace/formats/values.h"
+
+static bool is_mark(struct text line)
+{
+    return line.length == 1 && line.bytes[0] == '*';
+}
+
+static bool lirs_recognises(struct text head)
+{
+    struct sample sample;
+    size_t n_marks = 0;
+
+    sample_take(head, &sample);
+    for (size_t i = 0; i < sample.n; i++) {
+        struct text line = text_trim(sample.lines[i]);
+        if (!is_mark(line) && !text_is_number(line)) {
+            return false;
+        }
+        n_marks += is_mark(line);
+    }
+    return n_marks > 0 && n_marks < sample.n;
+}
+
+ALWAYS_INLINE int lirs_parse(struct parser *parser, struct trace_record *record)
+{
+    struct text line = text_trim(parser->line);
+    uint64_t block;
+
+    if (!number_parse(line, &block)) {
+        return is_mark(line) ? 0 : line_refuse(parser, "a LIRS trace has one number on each line");
+    }
+    *record = (struct trace_record){.key_hash = hash_of_text(line), .size = 1, .op = 'r'};
+    return 1;
+}
+
+static long lirs_read(struct parser *parser, struct trace_record *ret_records, size_t n)
+{
+    return lines_read(parser, ret_records, n, lirs_parse);
+}
+
+const struct trace_format format_lirs = {
+    .name = "lirs",
+    .recognises = lirs_recognises,
+    .read = lirs_read,
+};

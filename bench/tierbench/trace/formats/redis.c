@@ -1,0 +1,358 @@
+/* The output of `redis-cli monitor`:
+ *
+ *   OK
+ *   1798236000.123456 [0 127.0.0.1:40312] "SET" "name" "two\nlines" "EX" "60"
+ *
+ * Each key of a command is a request. The keys of different databases differ. A write has the size
+ * of its values; a read names none, because the monitor shows no answers.
+ *
+ * A line may have values of gigabytes or millions of keys. So it is read argument by argument, and
+ * may be left in the middle. A message quotes it only up to the command: values may be secrets. */
+#include "tierbench/trace/formats/redis_commands.h"
+#include "tierbench/trace/formats/times.h"
+
+/* So much of an argument is looked at. Longer keys differ by that and by their length. */
+#define ARGUMENT_BYTES_MAX ((size_t)1 << 14)
+#define PREFIX_BYTES_MAX   512
+
+struct argument {
+    struct text text; /* As written; empty if it is too long */
+    uint64_t hash;    /* Of its beginning and length; only if it is too long */
+    uint64_t size;    /* Without escapes */
+    bool last;
+};
+
+struct redis {
+    /* The current line: */
+    bool in_line;
+    char prefix[PREFIX_BYTES_MAX]; /* Its beginning, for messages */
+    uint64_t time_us, database;
+    const struct redis_shape *shape;
+    const char *role;   /* Of the next argument */
+    char option_role;   /* Replaces that role once; or 0 */
+    uint64_t keys_left; /* That the line may still have */
+    bool in_streams;
+    /* The last key, to which later arguments may add: */
+    bool has_pending;
+    struct trace_record pending;
+
+    struct op_memo shapes;
+};
+
+/* Reads `TIME [DATABASE CLIENT] `, and returns the quote behind it, or NULL. */
+static const char *prefix_parse(struct text text, uint64_t *ret_time_us, uint64_t *ret_database)
+{
+    text.length = text.length < PREFIX_BYTES_MAX ? text.length : PREFIX_BYTES_MAX;
+    text = text_from(text, text.bytes + text_begins(text, "+"));
+    const char *quote = memchr(text.bytes, '"', text.length);
+    text.length = quote == NULL ? 0 : (size_t)(quote - text.bytes);
+    const char *blank = memchr(text.bytes, ' ', text.length);
+    if (blank == NULL || blank - text.bytes < 8 || blank[-7] != '.' || blank[1] != '[' ||
+        quote[-2] != ']' || quote[-1] != ' ' || memchr(text.bytes, '\n', text.length) != NULL) {
+        return NULL;
+    }
+    const char *database = blank + 2, *client = memchr(database, ' ', (size_t)(quote - database));
+    uint64_t seconds, us;
+    if (!number_parse((struct text){text.bytes, (size_t)(blank - 7 - text.bytes)}, &seconds) ||
+        seconds > UINT32_MAX || !digits_parse(blank - 6, 6, &us) ||
+        !number_parse((struct text){database, (size_t)(client - database)}, ret_database)) {
+        return NULL;
+    }
+    *ret_time_us = seconds * 1000000 + us;
+    return quote;
+}
+
+/* What redis-cli and the terminal add. */
+static bool is_chatter(struct text line)
+{
+    line = text_trim(line);
+    return line.length == 0 || text_is_among(line, "OK +OK ^C ") || text_begins(line, "#") ||
+           text_begins(line, "Warning: ") || text_begins(line, "Error: ");
+}
+
+static bool redis_recognises(struct text head)
+{
+    struct sample sample;
+    uint64_t time_us, database;
+
+    sample_take(head, &sample);
+    for (size_t i = 0; i < sample.n; i++) {
+        if (!is_chatter(sample.lines[i])) {
+            return prefix_parse(sample.lines[i], &time_us, &database) != NULL;
+        }
+    }
+    if (sample.n == 0) {
+        return false;
+    }
+    /* A monitor that saw no command, or whose first one is too long for the sample. */
+    struct text rest = text_from(head, sample.lines[sample.n - 1].bytes);
+    bool begun = text_begins(text_take_line(&rest), "OK");
+    return begun && (rest.length == 0 || prefix_parse(rest, &time_us, &database) != NULL);
+}
+
+static int redis_fail(struct parser *parser, const char *why)
+{
+    parser->line_is_open =
+        parser->input.ended && memchr(parser->input.at, '\n', parser_window(parser).length) == NULL;
+    return parser_fail_at_line(parser, why, NULL);
+}
+
+/* Passes the bytes of an argument in the window, and counts them without escapes. It stops before a
+ * quote, a newline, or an escape that the window may cut. */
+ALWAYS_INLINE void pass_bytes(struct input *input, uint64_t *size)
+{
+    char *at = input->at;
+
+    while (at < input->end) {
+        unsigned found = bytes_equal(at, '"') | bytes_equal(at, '\\') | bytes_equal(at, '\n');
+        size_t n = (size_t)__builtin_ctz(found | 0x10000), left = (size_t)(input->end - at);
+        n = n < left ? n : left;
+        at += n;
+        *size += n;
+        if (found == 0 || at == input->end) {
+            continue;
+        }
+        size_t escape_bytes = at[1] == 'x' ? 4 : 2;
+        if (*at != '\\' || (size_t)(input->end - at) < escape_bytes) {
+            break;
+        }
+        at += escape_bytes;
+        ++*size;
+    }
+    input->at = at;
+}
+
+/* Passes the rest of a long argument, whose beginning is at `start`. Returns 0 or -1. */
+static int pass_long_argument(struct parser *parser, const char *start, struct argument *argument)
+{
+    struct input *input = &parser->input;
+    uint64_t hash = hash_of_text((struct text){start, ARGUMENT_BYTES_MAX});
+
+    /* The window must also show what follows the argument. */
+    while (input->end - input->at < 4 && !input->ended) {
+        if (parser_fill(parser) != 0) {
+            return -1;
+        }
+        pass_bytes(input, &argument->size);
+    }
+    argument->text.length = 0;
+    argument->hash = hash_of_number(hash + argument->size);
+    return 0;
+}
+
+/* Reads the argument at the front of the window, and the blank or the end of line behind it.
+ * Returns 0 or -1. */
+ALWAYS_INLINE int argument_read(struct parser *parser, struct argument *argument)
+{
+    struct input *input = &parser->input;
+
+    if (parser_need(parser, ARGUMENT_BYTES_MAX + 16) != 0) {
+        return -1;
+    }
+    if (!text_begins(parser_window(parser), "\"")) {
+        return redis_fail(parser, "an argument does not begin with a quote");
+    }
+    const char *start = ++input->at;
+    argument->size = argument->hash = 0;
+    pass_bytes(input, &argument->size);
+    argument->text = (struct text){start, (size_t)(input->at - start)};
+    if (argument->text.length > ARGUMENT_BYTES_MAX &&
+        pass_long_argument(parser, start, argument) != 0) {
+        return -1;
+    }
+    if (!text_begins(parser_window(parser), "\"")) {
+        return redis_fail(parser, "an argument does not end with a quote");
+    }
+    input->at++;
+    input->at += text_begins(parser_window(parser), "\r");
+    argument->last = input->at == input->end || *input->at == '\n';
+    if (!argument->last && *input->at != ' ') {
+        return redis_fail(parser, "no blank follows an argument");
+    }
+    input->at += input->at < input->end;
+    return 0;
+}
+
+/* Reads a line that is no command. Returns 1 or -1. */
+static int skip_chatter(struct parser *parser)
+{
+    if (line_next(parser) < 0) {
+        return -1;
+    }
+    if (is_chatter(parser->line)) {
+        return 1;
+    }
+    const char *quote = memchr(parser->line.bytes, '"', parser->line.length);
+    if (quote != NULL) {
+        parser->line.length = (size_t)(quote - parser->line.bytes);
+    }
+    return parser_fail_at_line(parser, "the line is not TIME [DATABASE CLIENT] \"COMMAND\" ...",
+                               NULL);
+}
+
+/* Reads a line up to its command. Returns 1, 0 at the end, or -1. */
+static int command_begin(struct parser *parser)
+{
+    struct redis *redis = parser->state;
+    struct argument name;
+
+    if (parser_need(parser, PREFIX_BYTES_MAX) != 0) {
+        return -1;
+    }
+    struct text window = parser_window(parser);
+    if (window.length == 0) {
+        return 0;
+    }
+    const char *quote = prefix_parse(window, &redis->time_us, &redis->database);
+    if (quote == NULL) {
+        return skip_chatter(parser);
+    }
+    size_t length = (size_t)(quote - window.bytes);
+    parser->line = (struct text){memcpy(redis->prefix, window.bytes, length), length};
+    parser->line_number++;
+    parser->input.at += length;
+    if (argument_read(parser, &name) != 0) {
+        return -1;
+    }
+    if (length + name.text.length <= PREFIX_BYTES_MAX) {
+        memcpy(redis->prefix + length, name.text.bytes, name.text.length);
+        parser->line.length += name.text.length;
+    }
+    redis->shape =
+        &redis_shapes[(unsigned char)op_parse(&redis->shapes, name.text, redis_shape_of)];
+    redis->role = redis->shape->first;
+    redis->option_role = 0;
+    redis->keys_left = UINT64_MAX;
+    redis->in_streams = false;
+    redis->in_line = !name.last;
+    return 1;
+}
+
+/* `role` is one of s, m, S and M. */
+static void take_ttl(struct redis *redis, char role, struct text text)
+{
+    uint64_t us = 0, now_us = role == 'S' || role == 'M' ? redis->time_us : 0;
+
+    if (!text_begins(text, "-") &&
+        !duration_parse(text, role == 's' || role == 'S' ? UNIT_S : UNIT_MS, &us)) {
+        return;
+    }
+    if (us > now_us) {
+        redis->pending.ttl_s = ttl_of_us(us - now_us);
+    } else if (redis->shape->first[1] == role && redis->shape->first[2] == '\0') {
+        redis->pending.op = 'd'; /* EXPIRE with a time that has passed */
+    } else if (now_us > 0) {
+        redis->pending.ttl_s = 1;
+    }
+}
+
+/* Takes an argument into account. Returns the operation if it is a key, or 0. */
+ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *argument)
+{
+    struct text text = argument->text;
+
+    redis->role = *redis->role == '\0' ? redis->shape->repeated : redis->role;
+    char role = *redis->role++;
+    role = redis->option_role != 0 ? redis->option_role : role;
+    redis->option_role = 0;
+    switch (role) {
+    case 'r':
+    case 'w':
+    case 'd':
+    case 'x':
+        return role;
+    case 'b':
+        return argument->last ? 0 : 'w';
+    case 'v': {
+        uint64_t size = argument->size + (redis->pending.sized ? redis->pending.size : 0);
+        redis->pending.size = size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
+        redis->pending.sized = true;
+        return 0;
+    }
+    case 'o':
+        redis->option_role = text_is(text, "EX")     ? 's'
+                             : text_is(text, "PX")   ? 'm'
+                             : text_is(text, "EXAT") ? 'S'
+                             : text_is(text, "PXAT") ? 'M'
+                                                     : 0;
+        return 0;
+    case 'n':
+        if (!number_parse(text, &redis->keys_left)) {
+            redis->keys_left = 0;
+        }
+        return 0;
+    case 't':
+        if (!redis->in_streams) {
+            redis->in_streams = text_is(text, "STREAMS");
+            return 0;
+        }
+        if (text.length > 0 && strchr("0123456789$>+", text.bytes[0]) != NULL) {
+            redis->keys_left = 0;
+        }
+        return 'r';
+    case '-':
+        return 0;
+    default:
+        take_ttl(redis, role, text);
+        return 0;
+    }
+}
+
+/* Passes on the pending key, if there is one. Returns the number of records. */
+ALWAYS_INLINE size_t pending_take(struct redis *redis, struct trace_record *record)
+{
+    if (!redis->has_pending) {
+        return 0;
+    }
+    *record = redis->pending;
+    redis->has_pending = record->op == 'x';
+    if (redis->has_pending) {
+        record->op = 'r';
+        redis->pending.op = 'd';
+    }
+    return 1;
+}
+
+static long redis_read(struct parser *parser, struct trace_record *ret_records, size_t n)
+{
+    struct redis *redis = parser->state;
+    struct argument argument;
+    size_t used = 0;
+
+    while (used < n) {
+        if (!redis->in_line && redis->has_pending) {
+            used += pending_take(redis, &ret_records[used]);
+        } else if (!redis->in_line) {
+            int result = command_begin(parser);
+            if (result <= 0) {
+                return result < 0 ? -1 : (long)used;
+            }
+        } else {
+            if (argument_read(parser, &argument) != 0) {
+                return -1;
+            }
+            redis->in_line = !argument.last;
+            char op = take_argument(redis, &argument);
+            if (op != 0 && redis->keys_left > 0) {
+                redis->keys_left--;
+                used += pending_take(redis, &ret_records[used]);
+                uint64_t hash = argument.hash != 0 ? argument.hash : hash_of_text(argument.text);
+                redis->pending =
+                    (struct trace_record){.key_hash = hash_of_number(hash + redis->database),
+                                          .time_us = redis->time_us,
+                                          .size = 1,
+                                          .op = op};
+                redis->has_pending = true;
+            }
+        }
+    }
+    return (long)used;
+}
+
+const struct trace_format format_redis = {
+    .name = "redis",
+    .state_bytes = sizeof(struct redis),
+    .traits = {.sizes = true, .ops = true, .times = true, .ttls = true},
+    .recognises = redis_recognises,
+    .read = redis_read,
+};

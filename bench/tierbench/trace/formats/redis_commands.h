@@ -1,0 +1,31 @@
+/* Where the commands of Redis have their keys, values and times to live. */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_REDIS_COMMANDS_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_REDIS_COMMANDS_H
+
+#include "tierbench/trace/formats/format.h"
+
+/* A letter gives the role of each argument:
+ *
+ *   r w d  a key that is read, written, deleted
+ *   x      a key that is read and then deleted
+ *   b      a key that is written, unless it is the last argument
+ *   v      a value, which adds to the size of the key before it
+ *   s m    its time to live, in seconds or milliseconds
+ *   S M    its time to die, likewise
+ *   o      an option; EX, PX, EXAT and PXAT make the next argument one of these times
+ *   n      how many keys follow; nothing behind them counts
+ *   t      an option, or a key that is read if it stands between STREAMS and the first ID
+ *   -      anything else */
+struct redis_shape {
+    const char *first;    /* Roles of the first arguments */
+    const char *repeated; /* Of all others, again and again */
+    const char *names;    /* For text_is_among() */
+};
+
+/* Shape 0 has no keys. */
+extern const struct redis_shape redis_shapes[];
+
+/* Returns the number of a command's shape, which is 0 for an unknown one. For op_parse(). */
+char redis_shape_of(struct text name);
+
+#endif

@@ -1,0 +1,124 @@
+/* The careful way through a row, byte by byte, for headers and for rows with quotes. */
+#include "tierbench/trace/formats/table.h"
+
+static bool separates(char byte, char separator)
+{
+    return byte == '\n' || (separator == ' ' ? is_blank(byte) : byte == separator);
+}
+
+static const char *skip_blanks(const char *at, const char *end, char separator)
+{
+    while (at < end && is_blank(*at) && (separator == ' ' || *at != separator)) {
+        at++;
+    }
+    return at;
+}
+
+/* Returns the quote that closes the one at `at`, or NULL. */
+static const char *find_closing_quote(const char *at, const char *end)
+{
+    for (at++; at < end; at++) {
+        if (*at == '"') {
+            if (at + 1 == end || at[1] != '"') {
+                return at;
+            }
+            at++;
+        }
+    }
+    return NULL;
+}
+
+/* Reads the field at `at`. Returns its separator or `end`; or NULL if its quote is not closed. */
+static const char *take_field(const char *at, const char *end, char separator,
+                              struct text *ret_field)
+{
+    if (at < end && *at == '"') {
+        const char *quote = find_closing_quote(at, end);
+        if (quote == NULL) {
+            return NULL;
+        }
+        const char *next = separator == ' ' ? quote + 1 : skip_blanks(quote + 1, end, separator);
+        if (next == end || separates(*next, separator)) {
+            *ret_field = (struct text){at + 1, (size_t)(quote - at - 1)};
+            return next;
+        }
+        /* More follows, so that the quotes are a part of the text. */
+    }
+    const char *next = at;
+    while (next < end && !separates(*next, separator)) {
+        next++;
+    }
+    *ret_field = text_trim((struct text){at, (size_t)(next - at)});
+    return next;
+}
+
+const char *table_split(struct text text, char separator, struct fields *ret_fields)
+{
+    const char *at = text.bytes, *end = text_end(text);
+
+    for (ret_fields->n = 0;; at++) {
+        at = skip_blanks(at, end, separator);
+        if (separator == ' ' && (at == end || *at == '\n')) {
+            return at;
+        }
+        at = take_field(at, end, separator, &ret_fields->at[ret_fields->n]);
+        if (at == NULL) {
+            return NULL;
+        }
+        ret_fields->n += ret_fields->n < FIELDS_MAX;
+        if (at == end || *at == '\n') {
+            return at;
+        }
+    }
+}
+
+char table_guess_separator(const struct sample *sample, size_t n_fields_min)
+{
+    struct fields fields;
+    size_t best_lines = 0, best_fields = 0;
+    char best = ' ';
+
+    /* The best gives most lines the same number of fields; of equals, the one with most fields. */
+    for (const char *separator = "\t;,|"; *separator != '\0'; separator++) {
+        size_t n_lines[FIELDS_MAX + 1] = {0}, n_split = 0;
+        for (size_t i = 0; i < sample->n; i++) {
+            (void)table_split(sample->lines[i], *separator, &fields);
+            n_lines[fields.n]++;
+            n_split += fields.n > 1;
+        }
+        /* Bars are more often a part of keys than a separator. */
+        if (2 * n_split < sample->n || (*separator == '|' && best != ' ')) {
+            continue;
+        }
+        for (size_t n = n_fields_min > 2 ? n_fields_min : 2; n <= FIELDS_MAX; n++) {
+            if (n_lines[n] > best_lines ||
+                (n_lines[n] == best_lines && best_lines > 0 && n > best_fields && best != '\t')) {
+                best = *separator;
+                best_lines = n_lines[n];
+                best_fields = n;
+            }
+        }
+    }
+    return best;
+}
+
+int table_split_line(struct parser *parser, char separator, struct fields *ret_fields)
+{
+    if (table_split(parser->line, separator, ret_fields) != NULL) {
+        return 1;
+    }
+    if (line_need_more(parser, TABLE_ROW_MORE_BYTES) != 0) {
+        return -1;
+    }
+    struct text more = parser_window(parser);
+    bool whole = parser->input.ended && more.length <= TABLE_ROW_MORE_BYTES;
+    more.length = whole ? more.length : TABLE_ROW_MORE_BYTES;
+    const char *start = parser->line.bytes;
+    const char *end = table_split(text_from(more, start), separator, ret_fields);
+    if (end == NULL || (end == text_end(more) && !whole)) {
+        return 0;
+    }
+    line_advance_to(parser, end);
+    parser->line = (struct text){start, (size_t)(end - start)};
+    return 1;
+}

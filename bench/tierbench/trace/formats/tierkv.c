@@ -1,0 +1,151 @@
+/* The access trace of tierkvd:
+ *
+ *   # tierkv access trace 1 sample=0.01
+ *   time_us,key,size,op,ttl
+ *   1798236000123456,9f3a5c0e1b2d4a67,312,r,0
+ *
+ * The size is empty where the server does not know it. Each start of the server repeats the head.
+ * The line before a head, and the last line, may be cut: the server crashed, or is still writing.
+ * Such a line is dropped. */
+#include "tierbench/trace/formats/times.h"
+
+#define MAGIC   "# tierkv access trace "
+#define VERSION "1 sample="
+#define HEADER  "time_us,key,size,op,ttl"
+
+enum { TIME, KEY, SIZE, OP, TTL, N_COLUMNS };
+
+struct tierkv {
+    uint64_t sample_millionths; /* 0 before the first head */
+    struct fields fields;
+};
+
+static bool tierkv_recognises(struct text head)
+{
+    return text_begins(head, MAGIC);
+}
+
+/* Reads 8 hexadecimal digits at once. */
+ALWAYS_INLINE bool hex_parse(const char *bytes, uint64_t *ret_number)
+{
+    uint64_t word = __builtin_bswap64(load_word(bytes));
+    uint64_t letters = (word >> 6) & EACH_BYTE(1);
+    uint64_t values = (word & EACH_BYTE(0x0f)) + 9 * letters;
+    /* They were digits if writing the values gives the same text, but for its case. */
+    uint64_t above_9 = ((values + EACH_BYTE(6)) >> 4) & EACH_BYTE(1);
+    uint64_t written = values + EACH_BYTE('0') + above_9 * ('a' - '0' - 10);
+
+    if (written != (word | letters << 5) || (values & EACH_BYTE(0x10)) != 0) {
+        return false;
+    }
+    values = (values | values >> 4) & 0x00ff00ff00ff00ff;
+    values = (values | values >> 8) & 0x0000ffff0000ffff;
+    *ret_number = (values | values >> 16) & 0xffffffff;
+    return true;
+}
+
+ALWAYS_INLINE bool tierkv_convert(struct fields *fields, struct text line,
+                                  struct trace_record *record)
+{
+    const struct text *at = fields->at;
+    uint64_t high, low;
+
+    (void)fields_split(line, ',', fields);
+    if (fields->n != N_COLUMNS || at[KEY].length != 16 || !hex_parse(at[KEY].bytes, &high) ||
+        !hex_parse(at[KEY].bytes + 8, &low) || at[OP].length != 1) {
+        return false;
+    }
+    /* The server samples by the hash, so that some of its bits may be alike in all keys. */
+    *record = (struct trace_record){.key_hash = hash_of_number(high << 32 | low),
+                                    .size = 1,
+                                    .op = at[OP].bytes[0],
+                                    .sized = at[SIZE].length > 0};
+    return (record->op == 'r' || record->op == 'w' || record->op == 'd') &&
+           number_parse(at[TIME], &record->time_us) &&
+           (!record->sized || number_parse_32(at[SIZE], &record->size)) &&
+           ttl_parse(at[TTL], UNIT_S, &record->ttl_s);
+}
+
+/* Checks the head that begins at `magic` in the current line. Returns 0 or -1. */
+static int take_head(struct parser *parser, const char *magic)
+{
+    struct tierkv *tierkv = parser->state;
+    struct text rest = text_from(parser->line, magic + strlen(MAGIC));
+    uint64_t millionths;
+
+    if (!text_begins(rest, VERSION)) {
+        return parser_fail_at_line(parser, "this version of the access trace is unknown", NULL);
+    }
+    (void)fields_split(text_from(rest, rest.bytes + strlen(VERSION)), ' ', &tierkv->fields);
+    if (!duration_parse(tierkv->fields.at[0], UNIT_S, &millionths) || millionths == 0 ||
+        millionths > 1000000) {
+        return parser_fail_at_line(parser, "the sample is not between 0.000001 and 1", NULL);
+    }
+    if (tierkv->sample_millionths != 0 && millionths != tierkv->sample_millionths) {
+        return parser_fail_at_line(parser, "the sample differs from that of the first line",
+                                   "split the file at this line");
+    }
+    tierkv->sample_millionths = millionths;
+    parser->traits.sample_share = (double)millionths / 1e6;
+    return 0;
+}
+
+/* Handles a line that is no request. Returns 0 or -1. */
+static int take_other_line(struct parser *parser)
+{
+    if (text_is(parser->line, HEADER) || text_trim(parser->line).length == 0) {
+        return 0;
+    }
+    if (line_need_more(parser, 1) != 0) {
+        return -1;
+    }
+    struct text line = parser->line, next = parser_window(parser);
+    const char *magic = memrchr(line.bytes, '#', line.length);
+    if (magic != NULL && text_begins(text_from(line, magic), MAGIC)) {
+        /* A head that is cut itself is followed by the next one. */
+        return text_begins(next, MAGIC) ? 0 : take_head(parser, magic);
+    }
+    if (line.bytes[0] == '#' || text_begins(next, "#") || next.length == 0) {
+        return 0;
+    }
+    return parser_fail_at_line(parser, "the line is not " HEADER, NULL);
+}
+
+static int tierkv_start(struct parser *parser)
+{
+    if (!tierkv_recognises(parser_window(parser))) {
+        return 0;
+    }
+    return line_next(parser) < 0 ? -1 : take_head(parser, parser->line.bytes);
+}
+
+static long tierkv_read(struct parser *parser, struct trace_record *ret_records, size_t n)
+{
+    struct tierkv *tierkv = parser->state;
+    size_t used = 0;
+
+    while (used < n) {
+        int result = line_next(parser);
+        if (result < 0) {
+            return -1;
+        }
+        if (result == 0 || parser->line_is_open) {
+            break;
+        }
+        if (tierkv_convert(&tierkv->fields, parser->line, &ret_records[used])) {
+            used++;
+        } else if (take_other_line(parser) != 0) {
+            return -1;
+        }
+    }
+    return (long)used;
+}
+
+const struct trace_format format_tierkv = {
+    .name = "tierkv",
+    .state_bytes = sizeof(struct tierkv),
+    .traits = {.sizes = true, .ops = true, .times = true, .ttls = true},
+    .recognises = tierkv_recognises,
+    .start = tierkv_start,
+    .read = tierkv_read,
+};

@@ -1,0 +1,61 @@
+/* Reads times and durations from fields. The texts are those of values.h. */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_TIMES_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_TIMES_H
+
+#include "tierbench/trace/formats/values.h"
+
+enum time_unit { UNIT_UNKNOWN, UNIT_S, UNIT_MS, UNIT_US, UNIT_NS };
+
+/* Of s, ms, us or ns; UNIT_UNKNOWN for any other text. */
+enum time_unit time_unit_of(struct text name);
+
+/* Seconds, unless the number is so large that only a finer unit makes it a date of our age. */
+enum time_unit time_unit_guess(struct text time);
+
+/* Reads a number that may have a fraction, behind a point or a comma, and an exponent. */
+bool duration_parse(struct text text, enum time_unit unit, uint64_t *ret_us);
+
+/* Reads a date and time of ISO 8601 from 1970 on: 2024-01-31T12:00:00.5+01:00. A blank may stand
+ * for the T. Parts at the end may be left out; without a zone it is UTC. */
+bool date_parse(struct text text, uint64_t *ret_us);
+
+/* Reads a duration or a date. */
+ALWAYS_INLINE bool time_parse(struct text text, enum time_unit unit, uint64_t *ret_us)
+{
+    uint64_t number;
+
+    if (!number_parse(text, &number)) {
+        return duration_parse(text, unit, ret_us) || date_parse(text, ret_us);
+    }
+    if (unit == UNIT_NS) {
+        *ret_us = number / 1000;
+        return true;
+    }
+    uint64_t factor = unit == UNIT_US ? 1 : unit == UNIT_MS ? 1000 : 1000000;
+    return !__builtin_mul_overflow(number, factor, ret_us);
+}
+
+/* Rounds up to seconds, so that a short life does not become an endless one. */
+static inline uint32_t ttl_of_us(uint64_t us)
+{
+    uint64_t s = us / 1000000 + (us % 1000000 != 0);
+
+    return s < UINT32_MAX ? (uint32_t)s : UINT32_MAX;
+}
+
+/* Reads a time to live. A negative one means none, as in Redis. */
+ALWAYS_INLINE bool ttl_parse(struct text text, enum time_unit unit, uint32_t *ret_s)
+{
+    if (unit == UNIT_S && number_parse_32(text, ret_s)) {
+        return true;
+    }
+    bool negative = text_begins(text, "-");
+    uint64_t us;
+    if (!duration_parse(text_from(text, text.bytes + negative), unit, &us)) {
+        return false;
+    }
+    *ret_s = negative ? 0 : ttl_of_us(us);
+    return true;
+}
+
+#endif
