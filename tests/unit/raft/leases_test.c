@@ -209,15 +209,18 @@ static struct replica_operation *lock_new(struct node *node, uint64_t lease, uin
     return operation;
 }
 
+/* Operations that have returned together with an earlier one. */
+static struct inbox_item *returned_later;
+
 /* The next operation that returns. */
 static struct replica_operation *returned(struct node *node)
 {
     struct pollfd readable = {.fd = inbox_fd(node->reply), .events = POLLIN};
-    struct inbox_item *item = NULL;
-    while ((item = inbox_take(node->reply)) == NULL) {
+    struct inbox_item *item = returned_later;
+    while (item == NULL && (item = inbox_take(node->reply)) == NULL) {
         assert_int_equal(poll(&readable, 1, WAIT_MS_MAX), 1);
     }
-    assert_null(item->next);
+    returned_later = item->next;
     return (struct replica_operation *)item;
 }
 
@@ -255,6 +258,7 @@ static void those_who_wait_for_a_lock_get_it_in_order(void **state)
     struct replica_operation *brief = lock_new(node, 6, 50);
     assert_int_equal(replica_submit(node->replica, brief), 0);
     assert_returned(node, 6, REPLICA_REFUSED);
+    assert_null(returned_later);
     /* Who waits does not lose its lease. The holder must renew its own. */
     for (uint64_t end_ms = clock_now_ms() + LOCK_TTL_MS + 500; clock_now_ms() < end_ms;) {
         poll(NULL, 0, LOCK_TTL_MS / 10);
@@ -275,6 +279,7 @@ static void those_who_wait_for_a_lock_get_it_in_order(void **state)
     lease_end(node, 4);
     assert_returned(node, 1004, 0);
     assert_returned(node, 5, 0);
+    assert_null(returned_later);
 }
 
 int main(void)
