@@ -56,6 +56,12 @@ if(TIERKV_SANITIZE MATCHES thread)
   link_libraries(visible_descriptors)
   add_link_options(-Wl,-u,syscall)
 endif()
+if(TIERKV_SANITIZE MATCHES address AND NOT TIERKV_FUZZ)
+  # Taken by each program, since only libh2o calls its functions.
+  add_library(known_leaks STATIC tests/sanitizer/known_leaks.c)
+  link_libraries(known_leaks)
+  add_link_options(-Wl,-u,h2o_mem_alloc_recycle)
+endif()
 if(TIERKV_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link) # Coverage feedback from our own code
 endif()

@@ -79,10 +79,10 @@ endif()
 # machine gives them a tenth.
 set(time_max_s 1800)
 
-# What LeakSanitizer and ThreadSanitizer are to overlook is the libraries' own.
-set(environment "LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lsan.supp:print_suppressions=0")
+set(environment "")
 if(TIERKV_SANITIZE MATCHES thread)
-  # ThreadSanitizer leaves too little address space for a map of the default size.
+  # ThreadSanitizer leaves too little address space for a map of the default size. What it is to overlook is the
+  # libraries' own.
   list(APPEND environment "TIERKV_WARM_MAP_BYTES=8GiB"
        "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp:allocator_may_return_null=1")
 endif()
@@ -179,7 +179,8 @@ foreach(source ${unit_sources})
     add_test(NAME ${second} COMMAND without_io_uring $<TARGET_FILE:${program}>)
     get_test_property(unit/${folder}/${name} LABELS labels)
     set_tests_properties(${second} PROPERTIES LABELS "${labels}" TIMEOUT ${time_max_s}
-                         ENVIRONMENT "${environment};TIERKV_POINTS_STRIDE=9")
+                         ENVIRONMENT "${environment}")
+    set_property(TEST ${second} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=9)
     if(NOT subject MATCHES "^(base_uring|cold_reader|cold_write|log_disk)$")
       set_property(TEST ${second} APPEND PROPERTY LABELS long)
     endif()

@@ -4,7 +4,6 @@ set(releases 0.1.0)
 
 # For each test; against those that hang.
 set(time_max_s 600)
-set(environment "LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/lsan.supp:print_suppressions=0")
 
 foreach(test data exposure offer)
   add_executable(release_${test}_test ${test}_test.c)
@@ -15,8 +14,7 @@ foreach(test data exposure offer)
   target_link_libraries(release_${test}_test PRIVATE testlib)
   add_dependencies(release_${test}_test tierkvd tierkv)
   add_test(NAME release/${test} COMMAND release_${test}_test)
-  set_tests_properties(release/${test} PROPERTIES LABELS integration TIMEOUT ${time_max_s}
-                       ENVIRONMENT "${environment}")
+  set_tests_properties(release/${test} PROPERTIES LABELS integration TIMEOUT ${time_max_s})
 endforeach()
 set_property(TEST release/offer APPEND PROPERTY LABELS long)
 target_compile_definitions(release_offer_test PRIVATE BUILD_TREE="${PROJECT_BINARY_DIR}")

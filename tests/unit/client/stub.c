@@ -16,13 +16,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* libh2o keeps memory for reuse per thread and never gives it back. The name is LeakSanitizer's. */
-const char *__lsan_default_suppressions(void); /* NOLINT(bugprone-reserved-identifier) */
-const char *__lsan_default_suppressions(void)  /* NOLINT(bugprone-reserved-identifier) */
-{
-    return "leak:libh2o-evloop\n";
-}
-
 static void check(bool good, const char *what)
 {
     if (good) {
