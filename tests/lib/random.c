@@ -9,12 +9,33 @@
 #include <time.h>
 #include <unistd.h>
 
-uint64_t random_mix(uint64_t *state)
+/* Inlined, so that a loop keeps its state in registers, which sanitizers do not watch. */
+#define INLINED static inline __attribute__((always_inline))
+
+INLINED uint64_t mix(uint64_t *state)
 {
     uint64_t z = *state += 0x9e3779b97f4a7c15;
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
     z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
     return z ^ (z >> 31);
+}
+
+uint64_t random_mix(uint64_t *state)
+{
+    return mix(state);
+}
+
+void random_mix_fill(uint64_t state, void *bytes, size_t length)
+{
+    unsigned char *next = bytes;
+    for (; length >= sizeof(uint64_t); next += sizeof(uint64_t), length -= sizeof(uint64_t)) {
+        const uint64_t word = mix(&state);
+        memcpy(next, &word, sizeof(word));
+    }
+    if (length > 0) {
+        const uint64_t word = mix(&state);
+        memcpy(next, &word, length);
+    }
 }
 
 uint64_t random_hash(uint64_t number)
@@ -62,12 +83,12 @@ struct random random_new(void)
     return random;
 }
 
-static uint64_t rotate(uint64_t x, int bits)
+INLINED uint64_t rotate(uint64_t x, int bits)
 {
     return x << bits | x >> (64 - bits);
 }
 
-uint64_t random_next(struct random *random)
+INLINED uint64_t advance(struct random *random)
 {
     uint64_t *s = random->words;
     uint64_t result = rotate(s[1] * 5, 7) * 9;
@@ -81,6 +102,11 @@ uint64_t random_next(struct random *random)
     return result;
 }
 
+uint64_t random_next(struct random *random)
+{
+    return advance(random);
+}
+
 uint64_t random_below(struct random *random, uint64_t bound)
 {
     assert(bound > 0);
@@ -90,13 +116,16 @@ uint64_t random_below(struct random *random, uint64_t bound)
 void random_fill(struct random *random, void *bytes, size_t length)
 {
     unsigned char *next = bytes;
-    while (length > 0) {
-        uint64_t word = random_next(random);
-        size_t n = length < sizeof(word) ? length : sizeof(word);
-        memcpy(next, &word, n);
-        next += n;
-        length -= n;
+    struct random own = *random;
+    for (; length >= sizeof(uint64_t); next += sizeof(uint64_t), length -= sizeof(uint64_t)) {
+        const uint64_t word = advance(&own);
+        memcpy(next, &word, sizeof(word));
     }
+    if (length > 0) {
+        const uint64_t word = advance(&own);
+        memcpy(next, &word, length);
+    }
+    *random = own;
 }
 
 void random_text(uint64_t seed, char *text, size_t size)

@@ -18,6 +18,8 @@ struct random random_new(void);
 uint64_t random_next(struct random *random);
 /* A generator whose whole state is one number, which may begin with any value. */
 uint64_t random_mix(uint64_t *state);
+/* Writes the numbers that random_mix() gives from `state` on. */
+void random_mix_fill(uint64_t state, void *bytes, size_t length);
 /* Well mixed, as the hash of a key is. The same number gives the same hash. */
 uint64_t random_hash(uint64_t number);
 /* Returns a number from 0 to bound - 1. `bound` is greater than 0. */

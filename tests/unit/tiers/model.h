@@ -57,11 +57,7 @@ static inline size_t model_key_text(size_t number, char ret_key[32])
 static inline void model_value_fill(size_t number, uint64_t revision, unsigned char *value,
                                     size_t value_len)
 {
-    uint64_t state = number * 1000003 + revision;
-    for (size_t i = 0; i < value_len; i += 8) {
-        uint64_t word = random_mix(&state);
-        memcpy(value + i, &word, value_len - i < 8 ? value_len - i : 8);
-    }
+    random_mix_fill(number * 1000003 + revision, value, value_len);
 }
 
 /* Some keys have claims, which also follow from number and revision. */
