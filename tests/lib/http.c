@@ -6,6 +6,7 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +33,11 @@ static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
 {
     struct http_answer *answer = context;
     size_t length = unit * count;
-    answer->body = must(realloc(answer->body, answer->body_len + length + 1));
+    /* In large steps, since the realloc() of a sanitizer copies each time. */
+    size_t needed = answer->body_len + length + 1;
+    if (malloc_usable_size(answer->body) < needed) {
+        answer->body = must(realloc(answer->body, needed + answer->body_len));
+    }
     memcpy(answer->body + answer->body_len, bytes, length);
     answer->body_len += length;
     answer->body[answer->body_len] = '\0';
