@@ -1,9 +1,10 @@
 /* `tierbench replay`: what its report says when the node cannot be asked at the end what its tiers
- * did, and of a trace with an odd name. */
+ * did, and of a trace with an odd name. Its rounds, its figures of the tiers, and its clock. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"
 #include "lib/http.h"
+#include "lib/port.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
@@ -92,6 +93,117 @@ static void json_names_a_trace_whose_path_is_no_utf8(void **state)
     cluster_stop(cluster);
 }
 
+/* Reads the JSON that a replay wrote to a file, and frees the result. */
+static json_t *results_of(struct process_result result, const char *path)
+{
+    json_t *root = json_load_file(path, 0, NULL);
+
+    assert_string_equal(result.errors, "");
+    assert_string_equal(result.output, "");
+    assert_int_equal(result.status, 0);
+    assert_non_null(root);
+    process_result_free(&result);
+    return root;
+}
+
+static void rounds_give_intervals_a_series_and_the_latency_of_the_tiers(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    const char *address = cluster_address(cluster, 0);
+    char path[TEMP_FOLDER_PATH_BYTES + 16], page_path[TEMP_FOLDER_PATH_BYTES + 16];
+    json_t *rates = NULL, *series = NULL, *seeds = NULL;
+    int answered = 0, hits = 0, calls = 0;
+    double p99_us = 0;
+
+    snprintf(path, sizeof(path), "%s/results", temp_folder);
+    snprintf(page_path, sizeof(page_path), "%s/page.html", temp_folder);
+    json_t *root = results_of(
+        process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http", address, "--keys=20",
+                         "--read-share=1", "--requests=500", "--rounds=3", "--interval=0.01",
+                         "--format=json", "--output", path, "--report", page_path, NULL),
+        path);
+    assert_int_equal(
+        json_unpack(root, "{s:{s:i}, s:{s:i}, s:{s:{s:o}}, s:o, s:{s:{s:i, s:f}}, s:{s:o}}", "read",
+                    "answered", &answered, "hits", "hot", &hits, "intervals", "reads_per_second",
+                    "values", &rates, "series", &series, "tier_latency", "hot", "calls", &calls,
+                    "p99_us", &p99_us, "about", "seeds", &seeds),
+        0);
+    assert_int_equal(answered, 500);
+    assert_in_range(hits, 480, 600);
+    assert_true(calls == hits && p99_us > 0);
+    assert_true(json_array_size(rates) == 3 && json_array_size(seeds) == 3);
+    double requests = 0, from = 0;
+    for (size_t i = 0; i < json_array_size(series); i++) {
+        double to = 0, rate = 0;
+        json_unpack(json_array_get(series, i), "{s:f, s:f}", "seconds", &to, "requests_per_second",
+                    &rate);
+        requests += rate * (to - from);
+        from = to;
+    }
+    assert_in_range(requests + 0.5, 500, 500);
+    json_decref(root);
+    char *page = whole_file_read(page_path, NULL);
+    assert_non_null(strstr(page, "The read rate of the cluster is"));
+    free(page);
+    cluster_stop(cluster);
+}
+
+/* Two hundred requests are due at once, but only one may be in flight. So the last of them waits
+ * for all others. Then the trace pauses, and deletes a key twice. */
+static void with_a_speed_latency_counts_from_the_planned_time(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    char trace_path[TEMP_FOLDER_PATH_BYTES + 16], path[TEMP_FOLDER_PATH_BYTES + 16];
+    double seconds = 0, slowest_us = 0;
+    int errors = -1;
+
+    snprintf(trace_path, sizeof(trace_path), "%s/trace", temp_folder);
+    snprintf(path, sizeof(path), "%s/results", temp_folder);
+    FILE *trace = fopen(trace_path, "we");
+    assert_non_null(trace);
+    for (int i = 0; i < 202; i++) {
+        fprintf(trace, "%d.000000 [0 127.0.0.1:1] \"%s\" \"a\"\n", i < 200 ? 1 : 4,
+                i < 200 ? "GET" : "DEL");
+    }
+    assert_int_equal(fclose(trace), 0);
+#define PACED(requests)                                                                            \
+    process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http", cluster_address(cluster, 0),  \
+                     "--speed=10", "--in-flight=1", requests, "--format=json", "--output", path,   \
+                     trace_path, NULL)
+    json_t *root = results_of(PACED("--requests=200"), path);
+    json_unpack(root, "{s:f, s:{s:f}}", "seconds", &seconds, "read", "p99.9_us", &slowest_us);
+    assert_true(seconds > 0 && slowest_us / 1e6 > seconds * 0.9);
+    json_decref(root);
+    root = results_of(PACED("--requests=202"), path);
+    json_unpack(root, "{s:f, s:i}", "seconds", &seconds, "errors", &errors);
+    assert_true(seconds >= 0.3);
+    assert_int_equal(errors, 0);
+    json_decref(root);
+    cluster_stop(cluster);
+}
+
+static void mistakes_are_told_before_a_node_is_asked(void **state)
+{
+    static const char *const mistakes[][2] = {
+        {"--output=/nowhere/x", "tierbench: /nowhere/x: No such file or directory\n"},
+        {"--report=/nowhere/x",
+         "tierbench: cannot write the report /nowhere/x: No such file or directory\n"},
+        {"--speed=2", "tierbench: --speed 2: this load has no times; give a trace that has\n"},
+        {"--rounds=101", "tierbench: --rounds 101: must be from 1 to 100\n"},
+    };
+    char address[32];
+
+    snprintf(address, sizeof(address), "127.0.0.1:%u", port_free());
+    for (size_t i = 0; i < sizeof(mistakes) / sizeof(mistakes[0]); i++) {
+        struct process_result result =
+            process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http", address, "--keys=10",
+                             mistakes[i][0], NULL);
+        assert_string_equal(result.errors, mistakes[i][1]);
+        assert_int_not_equal(result.status, 0);
+        process_result_free(&result);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, temp_folder_set_up, tear_down)
@@ -99,6 +211,9 @@ int main(void)
         TEST(a_table_says_what_is_not_known),
         TEST(json_has_null_for_what_is_not_known),
         TEST(json_names_a_trace_whose_path_is_no_utf8),
+        TEST(rounds_give_intervals_a_series_and_the_latency_of_the_tiers),
+        TEST(with_a_speed_latency_counts_from_the_planned_time),
+        TEST(mistakes_are_told_before_a_node_is_asked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,10 +7,13 @@
 #include "lib/whole_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glob.h>
 #include <jansson.h>
+#include <math.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -140,6 +143,8 @@ static void a_file_that_cannot_be_written_is_told_before_the_run(void **state)
         {"--series=/nowhere/x", "/nowhere/x: No such file or directory"},
         {"--series=/", "/: Is a directory"},
         {"--plot=/nowhere/x.svg", "/nowhere/x.svg: No such file or directory"},
+        {"--report=/nowhere/x.html",
+         "cannot write the report /nowhere/x.html: No such file or directory"},
         {"--plot=x.pdf", "x.pdf: a plot is a .svg or a .png file"},
     };
 
@@ -223,6 +228,228 @@ static void a_long_path_is_cut_between_characters(void **state)
     }
 }
 
+static void assert_contains(const char *text, const char *part)
+{
+    if (strstr(text, part) == NULL) {
+        fail_msg("\"%s\" is not in: %s", part, text);
+    }
+}
+
+/* Returns the results of a run that succeeded, and frees the rest. */
+static json_t *results_of(struct process_result result)
+{
+    json_t *root = json_loads(result.output, 0, NULL);
+
+    assert_string_equal(result.errors, "");
+    assert_int_equal(result.status, 0);
+    assert_non_null(root);
+    process_result_free(&result);
+    return root;
+}
+
+static json_t *policy_at(const json_t *root, size_t i)
+{
+    return json_array_get(json_object_get(root, "policies"), i);
+}
+
+static double number_in(const json_t *object, const char *name)
+{
+    assert_true(json_is_number(json_object_get(object, name)));
+    return json_number_value(json_object_get(object, name));
+}
+
+/* The number of writes for each read depends on the seed only. */
+static double writes_per_read(const json_t *policy, size_t round)
+{
+    json_t *reads = NULL, *writes = NULL;
+
+    assert_int_equal(json_unpack(json_object_get(policy, "intervals"), "{s:{s:o}, s:{s:o}}",
+                                 "reads_per_second", "values", &reads, "writes_per_second",
+                                 "values", &writes),
+                     0);
+    assert_true(round < json_array_size(reads));
+    return json_number_value(json_array_get(writes, round)) /
+           json_number_value(json_array_get(reads, round));
+}
+
+static void each_round_gives_all_policies_the_next_seed(void **state)
+{
+#define SMALL "run", "--dir", data_dir, "--keys=100", "--requests=2000", "--read-share=0.5"
+    json_t *both = results_of(tierbench(SMALL, "--format=json", "--policy=lru", "--policy=sieve",
+                                        "--seed=7", "--rounds=2", NULL));
+    json_t *second = results_of(tierbench(SMALL, "--format=json", "--seed=8", NULL));
+    char *text = json_dumps(both, 0);
+    double expected = writes_per_read(policy_at(second, 0), 0);
+
+    for (size_t i = 0; i < 2; i++) {
+        assert_true(fabs(writes_per_read(policy_at(both, i), 1) - expected) < 1e-6);
+        assert_true(fabs(writes_per_read(policy_at(both, i), 0) - expected) > 1e-4);
+        assert_in_range(number_in(json_object_get(policy_at(both, i), "write"), "calls"), 900,
+                        1100);
+    }
+    assert_contains(text, "\"seeds\": [7, 8]");
+    assert_contains(text, "The difference in hot share between lru and sieve is noise");
+    assert_contains(text, "\"splits_unknown\": \"The hot tier answered every read");
+    free(text);
+    json_decref(both);
+    json_decref(second);
+}
+
+/* A terminal shows the progress, and with it the order. */
+static void each_round_begins_with_the_next_policy(void **state)
+{
+    const char *const arguments[] = {TIERBENCH_PATH,       SMALL, "--policy=lru,arc", "--rounds=2",
+                                     "--output=/dev/null", NULL};
+    int terminal = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
+    char text[4096] = "";
+    size_t length = 0;
+
+    assert_true(terminal >= 0 && unlockpt(terminal) == 0);
+    assert_int_equal(process_wait(process_start(arguments, ptsname(terminal)), TIMEOUT_MS), 0);
+    for (ssize_t n; (n = read(terminal, text + length, sizeof(text) - 1 - length)) > 0;) {
+        length += (size_t)n;
+    }
+    close(terminal);
+    const char *rest = text;
+    static const char *const order[] = {"round 1 of 2", "lru: load", "arc: load",
+                                        "round 2 of 2", "arc: load", "lru: load"};
+    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
+        assert_contains(rest, order[i]);
+        rest = strstr(rest, order[i]) + 1;
+    }
+}
+
+static size_t count_in_line(const char *line, char wanted)
+{
+    size_t n = 0;
+
+    for (; *line != '\n'; line++) {
+        n += *line == wanted;
+    }
+    return n;
+}
+
+static void table_and_csv_have_the_intervals(void **state)
+{
+    struct process_result table = tierbench(SMALL, "--rounds=2", NULL);
+    struct process_result csv = tierbench(SMALL, "--read-share=0", "--format=csv", NULL);
+
+    assert_contains(table.output, "\n  hot share            100.00 %\n");
+    assert_contains(table.output, "\nThe read rate of lru is ");
+    assert_null(strstr(table.output, "One round"));
+    assert_contains(csv.output,
+                    ",write_p99.9_us,rounds,reads_per_second_mean,reads_per_second_low,");
+    assert_int_equal(count_in_line(csv.output, ','),
+                     count_in_line(strchr(csv.output, '\n') + 1, ','));
+    process_result_free(&table);
+    process_result_free(&csv);
+}
+
+static void a_run_of_one_sample_has_a_page_splits_and_a_line(void **state)
+{
+    char page_path[PATH_BYTES], plot_path[PATH_BYTES];
+
+    snprintf(page_path, sizeof(page_path), "%s/page.html", temp_folder);
+    snprintf(plot_path, sizeof(plot_path), "%s/plot.svg", temp_folder);
+    bool plots = access("/usr/bin/gnuplot", X_OK) == 0;
+    json_t *root = results_of(tierbench("run", "--dir", data_dir, "--keys=2000", "--zipf=0",
+                                        "--value-bytes=2KiB", "--hot-bytes=1MiB", "--requests=2000",
+                                        "--interval=1000", "--format=json", "--report", page_path,
+                                        "--plot", plots ? plot_path : "", NULL));
+    json_t *policy = policy_at(root, 0), *curve = json_object_get(policy, "curve");
+
+    assert_int_equal(json_array_size(json_object_get(policy, "series")), 1);
+    assert_true(json_array_size(json_object_get(json_object_get(policy, "splits"), "frontier")) >
+                1);
+    /* All keys are equally popular, so that half of the memory answers half of the reads. */
+    const json_t *half = json_array_get(curve, json_array_size(curve) - 2);
+    assert_true(fabs(number_in(half, "miss_ratio") - 0.5) < 0.02);
+    json_decref(root);
+    char *text = whole_file_read(page_path, NULL);
+    assert_contains(text, "One round cannot tell a difference from noise");
+    free(text);
+    if (plots) { /* The curve is in the same path as its sample in the legend */
+        text = whole_file_read(plot_path, NULL);
+        const char *path = strstr(strstr(text, "gnuplot_plot_1"), " d='M");
+        assert_int_equal(count_in_line(path, 'L'), 2);
+        free(text);
+    }
+}
+
+/* Waits until a run has a process other than `former`. */
+static pid_t next_child_of(pid_t run, pid_t former)
+{
+    uint64_t deadline = clock_now_ms() + TIMEOUT_MS;
+
+    while (clock_now_ms() < deadline) {
+        glob_t found;
+        assert_int_equal(glob("/proc/[0-9]*/stat", 0, NULL, &found), 0);
+        pid_t child = 0;
+        for (size_t i = 0; i < found.gl_pathc && child == 0; i++) {
+            char line[512] = "";
+            FILE *file = fopen(found.gl_pathv[i], "re");
+            const char *end =
+                file != NULL && fgets(line, sizeof(line), file) != NULL ? strrchr(line, ')') : NULL;
+            if (end != NULL && strtol(end + strlen(") S"), NULL, 10) == run &&
+                strtol(line, NULL, 10) != former) {
+                child = (pid_t)strtol(line, NULL, 10);
+            }
+            if (file != NULL) {
+                fclose(file);
+            }
+        }
+        globfree(&found);
+        if (child != 0) {
+            return child;
+        }
+        test_sleep_ms(10);
+    }
+    fail_msg("the run starts no process");
+    return -1;
+}
+
+static void a_signal_is_named_with_its_policy_which_then_leaves_the_rounds(void **state)
+{
+    const char *const arguments[] = {
+        TIERBENCH_PATH,       "run",        "--dir", data_dir, "--keys=100", "--seconds=600",
+        "--policy=lru,sieve", "--rounds=3", NULL};
+    char log_path[PATH_BYTES];
+
+    snprintf(log_path, sizeof(log_path), "%s/log", temp_folder);
+    pid_t pid = process_start(arguments, log_path);
+    pid_t first = next_child_of(pid, 0);
+    assert_int_equal(kill(first, SIGUSR1), 0);
+    assert_int_equal(kill(next_child_of(pid, first), SIGKILL), 0);
+    assert_int_equal(process_wait(pid, TIMEOUT_MS), 1);
+    char *text = whole_file_read(log_path, NULL);
+    assert_contains(text, "the process of lru was ended by signal 10 (User defined signal 1)\n");
+    assert_contains(text, "the process of sieve was ended by signal 9 (Killed)");
+    assert_int_equal(count_paths("*"), 0);
+    free(text);
+}
+
+/* The third request is due only after days. */
+static void with_a_speed_no_request_comes_before_its_time(void **state)
+{
+    char path[PATH_BYTES];
+
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    whole_file_write_text(path, "1.000000 [0 127.0.0.1:1] \"GET\" \"a\"\n"
+                                "3.000000 [0 127.0.0.1:1] \"GET\" \"b\"\n"
+                                "9000000.000000 [0 127.0.0.1:1] \"GET\" \"a\"\n");
+#define PACED "run", "--dir", data_dir, "--format=json", "--speed=10", "--warmup=0"
+    json_t *root = results_of(tierbench(PACED, "--requests=2", path, NULL));
+    assert_true(number_in(policy_at(root, 0), "seconds") >= 0.2);
+    json_decref(root);
+    root = results_of(tierbench(PACED, "--seconds=0.3", path, NULL));
+    assert_true(number_in(json_object_get(policy_at(root, 0), "hot"), "calls") <= 2);
+    json_decref(root);
+    struct process_result result = tierbench(PACED, "--keys=10", NULL);
+    assert_contains(result.errors, "--speed 10: this load has no times");
+    assert_int_equal(result.status, 2);
+    process_result_free(&result);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, temp_folder_tear_down)
@@ -235,6 +462,12 @@ int main(void)
         TEST(a_run_that_does_not_begin_changes_no_file),
         TEST(json_names_a_trace_whose_path_is_no_utf8),
         TEST(a_long_path_is_cut_between_characters),
+        TEST(each_round_gives_all_policies_the_next_seed),
+        TEST(each_round_begins_with_the_next_policy),
+        TEST(table_and_csv_have_the_intervals),
+        TEST(a_run_of_one_sample_has_a_page_splits_and_a_line),
+        TEST(a_signal_is_named_with_its_policy_which_then_leaves_the_rounds),
+        TEST(with_a_speed_no_request_comes_before_its_time),
     };
 
     /* Children whose parent has gone become ours. They get no ignored signals from our parent. */

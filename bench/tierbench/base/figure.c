@@ -86,7 +86,7 @@ static struct figure_text text_with(enum figure_unit unit, struct interval inter
     double mean = interval.mean * factor + 0.0; /* The sum is never -0 */
     int decimals =
         decimals_for(unit, fmax(fabs(mean), (interval.high - interval.low) * factor / 2));
-    struct figure_text result;
+    struct figure_text result = {""};
 
     if (interval.low == interval.high) {
         text_format(result.text, sizeof(result.text), "%.*f%s", decimals, mean, suffix);

@@ -151,3 +151,16 @@ void ranking_tell(json_t *findings, const struct contender *contenders, size_t n
                               "get intervals.");
     }
 }
+
+void ranking_explain(json_t *notes, size_t rounds, bool same_requests)
+{
+    if (rounds > 1) {
+        results_say(notes,
+                    "Figures are means of %zu rounds, and ranges are 95 %% confidence intervals. "
+                    "Samples over time come from the first round.%s",
+                    rounds,
+                    same_requests ? " Each round sent the same requests, so that the intervals "
+                                    "hold for this trace only."
+                                  : "");
+    }
+}

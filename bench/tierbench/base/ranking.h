@@ -17,4 +17,8 @@ struct contender {
  * one round, the last sentence says that nothing is sure. */
 void ranking_tell(json_t *findings, const struct contender *contenders, size_t n, size_t rounds);
 
+/* Appends to the JSON array `notes` what several rounds mean. `same_requests`: all replayed one
+ * trace. */
+void ranking_explain(json_t *notes, size_t rounds, bool same_requests);
+
 #endif

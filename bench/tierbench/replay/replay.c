@@ -108,6 +108,9 @@ static void measure_cluster(struct replay *replay, struct replay_counts *counts,
     atomic_store(&replay->phase, REPLAY_STOP);
     *ret_seconds = seconds_since(began_ns);
     join_workers(replay, workers, counts);
+    if (requests > 0) { /* This thread has noticed the end later */
+        *ret_seconds = (double)(replay->ended_ns - began_ns) / NS_PER_SECOND;
+    }
 }
 
 static void add_calls(struct replay_report *report, const struct replay_counts *counts,
@@ -203,6 +206,7 @@ static int run_replay(const struct replay_options *options, struct source *sourc
     }
     report->options = options;
     report->keys = source->keys;
+    report->from_trace = source->from_trace;
     source_describe(source, &options->source, report->load, sizeof(report->load));
     if (replay_metrics_ask(options, &hits) == 0) {
         replay_fail(&replay, options->http, "no node answers GET /metrics over HTTP/2");

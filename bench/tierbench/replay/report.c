@@ -110,11 +110,9 @@ json_t *replay_report_notes(const struct replay_report *report)
     const struct replay_options *options = report->options;
     json_t *notes = json_array();
 
+    ranking_explain(notes, options->rounds, report->from_trace);
     if (options->rounds > 1) {
-        results_say(notes,
-                    "Figures are means of %" PRIu64 " rounds, and ranges are 95 %% confidence "
-                    "intervals. Each round finds the cluster as the round before left it.",
-                    options->rounds);
+        results_say(notes, "Each round finds the cluster as the round before left it.");
     }
     if (options->speed > 0) {
         results_say(notes,

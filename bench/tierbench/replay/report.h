@@ -10,6 +10,7 @@ struct replay_report {
     const struct replay_options *options;
     char load[512]; /* One line that describes it */
     uint64_t keys;
+    bool from_trace;
     struct replay_counts counts;
     double load_seconds; /* 0 if nothing was loaded */
     double seconds;

@@ -152,10 +152,15 @@ static void call_finish(struct call *call, int status)
 {
     struct replay_worker *worker = call->worker;
     size_t kind = call->op == 'r' ? REPLAY_READ : REPLAY_WRITE;
+    bool measured = measures(worker); /* Before this call may end the measurement */
     bool absent = status == 404 && call->op == 'r' && worker->replay->source->deletes;
 
     worker->n_under_way--;
-    atomic_fetch_add_explicit(&worker->replay->completed, 1, memory_order_relaxed);
+    uint64_t completed =
+        atomic_fetch_add_explicit(&worker->replay->completed, 1, memory_order_relaxed) + 1;
+    if (completed == worker->replay->source->requests_max) {
+        worker->replay->ended_ns = clock_now_ns();
+    }
     if (worker->loads && status != 200) {
         call->next_free = worker->again;
         worker->again = call;
@@ -168,7 +173,7 @@ static void call_finish(struct call *call, int status)
     if (status == 200 && call->op == 'r' &&
         !workload_value_belongs(call->number, call->head, call->request.answer_bytes)) {
         worker->counts.wrong++;
-    } else if (measures(worker)) {
+    } else if (measured) {
         if (status == 200 || absent) {
             latency_add(&worker->counts.latencies[kind], clock_now_ns() - call->began_ns);
         }

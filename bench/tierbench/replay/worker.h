@@ -14,6 +14,7 @@ struct replay {
     struct source *source;
     uint64_t seed;         /* Of this round */
     uint64_t began_ns;     /* Of its requests; the start of the trace's clock */
+    uint64_t ended_ns;     /* With --requests: when the last call ended. Read it after the joins */
     _Atomic uint64_t load; /* Next key to load */
     _Atomic int phase;
     _Atomic bool failed;        /* A message is on stderr */

@@ -251,10 +251,12 @@ static void measure_engine(struct run *run, struct run_result *result, size_t sa
     if (run->source->requests_max == 0) {
         atomic_store(&run->phase, RUN_STOP);
     }
+    uint64_t ended_ns = began_ns + 1;
     for (uint64_t i = 0; i < options->threads; i++) {
-        run_worker_join(workers[i], result);
+        uint64_t worker_ns = run_worker_join(workers[i], result);
+        ended_ns = worker_ns > ended_ns ? worker_ns : ended_ns;
     }
-    result->seconds = (double)(clock_now_ns() - began_ns) / NS_PER_SECOND;
+    result->seconds = (double)(ended_ns - began_ns) / NS_PER_SECOND;
     tiers_stats(run->tiers, &result->after);
     drop_last_if_recent(result, (double)(clock_now_ns() - first_ns) / NS_PER_SECOND);
     take_sample(run, first_ns, result, samples_max);

@@ -73,14 +73,10 @@ json_t *run_report_notes(const struct run_report *report, bool with_splits)
 {
     json_t *notes = json_array();
 
-    if (report->options->rounds > 1) {
-        results_say(notes,
-                    "Figures are means of %zu rounds, and ranges are 95 %% confidence intervals. "
-                    "Samples over time come from the first round.%s",
-                    (size_t)report->options->rounds,
-                    report->n_outcomes > 1
-                        ? " The policies took turns, and are compared round by round."
-                        : "");
+    ranking_explain(notes, report->options->rounds, report->from_trace);
+    if (report->options->rounds > 1 && report->n_outcomes > 1) {
+        results_say(notes, "The policies took turns, and are compared round by round. Noise means "
+                           "that these rounds cannot tell; more rounds show smaller differences.");
     }
     if (report->options->speed > 0) {
         results_say(notes,

@@ -4,9 +4,6 @@
 
 #include <math.h>
 
-/* With few samples each gets a mark, since one alone makes no line. */
-#define MARKED_SAMPLES_MAX 20
-
 enum { COLUMN_HOT = 2, COLUMN_COLD };
 
 static void write_panel(const struct run_report *report, FILE *script, struct plot *plot,
@@ -24,15 +21,16 @@ static void write_panel(const struct run_report *report, FILE *script, struct pl
             most = fmax(most, percent);
         }
     }
-    /* The margin keeps marks off the frame, and the range of equal values from being empty. */
-    double margin = fmax((most - least) / 20, 0.5);
+    /* Equal values still get a range, and a margin keeps the lines off the frame. */
+    least = fmax(least - 1, 0);
+    most = fmin(most + 1, 100);
+    double margin = (most - least) / 25;
     fprintf(script, "set yrange [%g:%g]\nset ylabel '%s'\nplot", least - margin, most + margin,
             title);
     for (size_t r = 0; r < report->n_outcomes; r++) {
-        const struct run_result *result = report->outcomes[r]->rounds[0];
-        fprintf(script, "%s $policy%zu using 1:%d with %s linewidth 2 title ", r == 0 ? "" : ",", r,
-                column, result->n_samples <= MARKED_SAMPLES_MAX ? "linespoints" : "lines");
-        plot_text(plot, result->policy);
+        fprintf(script, "%s $policy%zu using 1:%d with lines linewidth 2 title ", r == 0 ? "" : ",",
+                r, column);
+        plot_text(plot, report->outcomes[r]->rounds[0]->policy);
     }
     fputc('\n', script);
 }
@@ -52,13 +50,16 @@ int run_report_plot(const struct run_report *report, const char *path)
         for (size_t i = 1; i < result->n_samples; i++) {
             struct run_rates rates;
             run_series_rates(&result->samples[i - 1], &result->samples[i], &rates);
+            if (i == 1) { /* The first sample holds from the start, so that one makes a line */
+                fprintf(script, "0 %.4f %.4f\n", rates.share_hot * 100, rates.share_cold * 100);
+            }
             fprintf(script, "%.6f %.4f %.4f\n", rates.seconds, rates.share_hot * 100,
                     rates.share_cold * 100);
             seconds = fmax(seconds, rates.seconds);
         }
         fputs("END\n", script);
     }
-    fprintf(script, "set xrange [0:%g]\n", seconds * 1.05);
+    fprintf(script, "set xrange [0:%g]\n", seconds);
     fputs("set multiplot layout 2,1 title ", script);
     plot_text(plot, report->load);
     fputs(" noenhanced\nset xlabel 'seconds'\nset grid\nset key outside right top noenhanced\n",

@@ -10,6 +10,7 @@ struct run_report {
     const struct run_options *options;
     const char *load; /* One line that describes it */
     uint64_t keys;
+    bool from_trace;
     struct run_outcome *const *outcomes; /* One for each policy, with all rounds; at least one */
     size_t n_outcomes;
 };

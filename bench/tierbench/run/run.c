@@ -206,8 +206,11 @@ static int run_rounds(const struct rounds *rounds, struct run_outcome *outcomes)
     const struct run_options *options = rounds->options;
     struct run_outcome *complete[RUN_POLICIES_MAX];
     char load[512];
-    struct run_report report = {
-        .options = options, .load = load, .keys = rounds->source->keys, .outcomes = complete};
+    struct run_report report = {.options = options,
+                                .load = load,
+                                .keys = rounds->source->keys,
+                                .from_trace = rounds->source->from_trace,
+                                .outcomes = complete};
 
     source_describe(rounds->source, &options->source, load, sizeof(load));
     for (uint64_t round = 0; round < options->rounds; round++) {

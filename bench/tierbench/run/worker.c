@@ -40,6 +40,7 @@ struct run_worker {
     struct slot *refused; /* Reads to be repeated */
     uint64_t under_way;
     uint64_t absent;
+    uint64_t ended_ns;
     uint64_t late_ns; /* See struct run_result */
     struct latency latencies[RUN_CALLS];
 };
@@ -209,6 +210,7 @@ static void *make_requests(void *argument)
     while ((worker->under_way > 0 || worker->refused != NULL) && goes_on(worker)) {
         read_wait(worker);
     }
+    worker->ended_ns = clock_now_ns();
     return NULL;
 }
 
@@ -262,10 +264,10 @@ struct run_worker *run_worker_start(struct run *run, uint64_t number)
     return NULL;
 }
 
-void run_worker_join(struct run_worker *worker, struct run_result *result)
+uint64_t run_worker_join(struct run_worker *worker, struct run_result *result)
 {
     if (worker == NULL) {
-        return;
+        return 0;
     }
     pthread_join(worker->thread, NULL);
     for (size_t call = 0; call < RUN_CALLS; call++) {
@@ -275,5 +277,7 @@ void run_worker_join(struct run_worker *worker, struct run_result *result)
     if (worker->late_ns > result->late_ns) {
         result->late_ns = worker->late_ns;
     }
+    uint64_t ended_ns = worker->ended_ns;
     worker_free(worker);
+    return ended_ns;
 }
