@@ -9,7 +9,6 @@
 #include "lib/wait.h"
 #include "lib/whole_file.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -172,6 +171,27 @@ static void a_restart_keeps_the_hashes_and_repeats_no_write(void **state)
     cluster_stop(cluster);
 }
 
+/* A follower applies its log again only when the leader has told it what is committed. */
+static void a_follower_traces_each_write_once(void **state)
+{
+    char flag[sizeof(path) + 16];
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    snprintf(flag, sizeof(flag), "--access-trace=%s", path);
+    cluster = cluster_new(2, (const char *const[]){"--flush-interval=10m", NULL});
+    cluster_node_flag(cluster, 1, flag);
+    cluster_node_flag(cluster, 1, "--observer");
+    cluster_restart(cluster);
+    n_checked = 0;
+    ask("PUT", "/key/a", "123", 200);
+    ask("GET", "/key/a", NULL, 200);
+    expect("A,3,w,0 ");
+    cluster_node_kill(cluster, 1);
+    ask("PUT", "/key/b", "1", 200);
+    cluster_node_run(cluster, 1);
+    expect("B,1,w,0 ");
+    cluster_stop(cluster);
+}
+
 #define LARGE_KEYS  24
 #define LARGE_BYTES 200000
 
@@ -262,6 +282,36 @@ static void a_full_file_is_told_and_the_node_goes_on(void **state)
     cluster_stop(cluster);
 }
 
+static void expect_success(struct process_result result, const char *text)
+{
+    if (result.status != 0 || strstr(result.output, text) == NULL) {
+        fail_msg("status %d: %s%s", result.status, result.output, result.errors);
+    }
+    process_result_free(&result);
+}
+
+static void tierbench_simulates_and_replays_the_trace(void **state)
+{
+    node_start(NULL);
+    keys_use();
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    ask("GET", "/key/absent", NULL, 404);
+    cluster_stop(cluster);
+    expect_success(process_run_list(WAIT_MS_MAX, TIERBENCH_PATH, "simulate", "--policies=lru",
+                                    "--capacities=1000", "--format=csv", path, NULL),
+                   ",801,401,"); /* Accesses and misses */
+
+    char url[64];
+    cluster = cluster_start(1, NULL);
+    snprintf(url, sizeof(url), "http://%s", cluster_address(cluster, 0));
+    expect_success(process_run_list(WAIT_MS_MAX, TIERBENCH_PATH, "replay", "--http", url,
+                                    "--warmup=0", "--requests=1201", "--format=json", path, NULL),
+                   "");
+    assert_true(reads_of_the_tiers() >= KEYS);
+    cluster_stop(cluster);
+}
+
 static int tear_down(void **state)
 {
     cluster_teardown(state);
@@ -275,9 +325,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(each_api_leaves_one_line_for_each_access),
         TEST(a_restart_keeps_the_hashes_and_repeats_no_write),
+        TEST(a_follower_traces_each_write_once),
         TEST(a_read_that_waits_for_the_disk_leaves_one_line),
         TEST(a_sample_has_all_accesses_of_its_keys),
         TEST(a_full_file_is_told_and_the_node_goes_on),
+        TEST(tierbench_simulates_and_replays_the_trace),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
