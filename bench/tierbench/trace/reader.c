@@ -4,12 +4,14 @@
 #include "tierbench/trace/reader.h"
 
 #include "tierbench/trace/formats/foreign.h"
-#include "tierbench/trace/formats/format.h"
+#include "tierbench/trace/formats/lines.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 static const struct trace_format *const formats[] = {
     &format_oracle_general,
@@ -67,7 +69,7 @@ static const struct trace_format *format_by_name(struct parser *parser, const ch
     return NULL;
 }
 
-/* Returns NULL if the file needs another program first, or does not fit the options. */
+/* Returns NULL if the options contradict each other. */
 static const struct trace_format *format_choose(struct parser *parser,
                                                 const struct trace_format *named)
 {
@@ -77,14 +79,9 @@ static const struct trace_format *format_choose(struct parser *parser,
         parser_fail(parser, "--columns does not go with --trace-format %s", named->name);
         return NULL;
     }
-    /* A binary trace may begin with any bytes, also with those that mark another kind of file. */
-    bool binary = named == &format_oracle_general || format_oracle_general.recognises(head);
-    if (!binary && foreign_refuse_wrapped(parser) != 0) {
-        return NULL;
-    }
     if (named != NULL || parser->columns != NULL) {
-        named = named == NULL ? &format_csv : named;
-        return named == &format_plain && format_csv.recognises(head) ? &format_csv : named;
+        bool has_header = named == &format_plain && format_csv.recognises(head);
+        return named == NULL || has_header ? &format_csv : named;
     }
     for (size_t i = 0; i < N_FORMATS; i++) {
         if (formats[i]->recognises != NULL && formats[i]->recognises(head)) {
@@ -112,8 +109,14 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     if (input_open(input, parser->path) != 0) {
         return parser_fail(parser, "%s", input->why);
     }
-    if (input->end - input->at >= 3 && memcmp(input->at, "\xef\xbb\xbf", 3) == 0) {
-        input->at += 3; /* The byte order mark of UTF-8 */
+    /* A binary trace may begin with any bytes, also with those that mark another kind of file. */
+    if (reader->format != &format_oracle_general &&
+        !format_oracle_general.recognises(parser_window(parser))) {
+        input->at +=
+            text_begins(parser_window(parser), BYTE_ORDER_MARK) ? strlen(BYTE_ORDER_MARK) : 0;
+        if (foreign_refuse_wrapped(parser) != 0) {
+            return -1;
+        }
     }
     if (input->at == input->end) {
         return parser_fail(parser, "the file is empty");

@@ -72,22 +72,37 @@ const char *table_split(struct text text, char separator, struct fields *ret_fie
     }
 }
 
+/* Counts the rows of a sample by their number of fields. Returns how many there are. */
+static size_t count_rows(const struct sample *sample, char separator, size_t counts[FIELDS_MAX + 1])
+{
+    const char *end = sample->lines[0].bytes;
+    struct fields fields;
+    size_t n_rows = 0;
+
+    for (size_t i = 0; i < sample->n; i++) {
+        const char *start = sample->lines[i].bytes;
+        if (start >= end) {
+            /* A row may have several lines. */
+            end = table_split(text_from(sample->lines[sample->n - 1], start), separator, &fields);
+            end = end == NULL ? start : end;
+            counts[fields.n]++;
+            n_rows++;
+        }
+    }
+    return n_rows;
+}
+
 char table_guess_separator(const struct sample *sample, size_t n_fields_min)
 {
-    struct fields fields;
     size_t best_lines = 0, best_fields = 0;
     char best = ' ';
 
     /* The best gives most lines the same number of fields; of equals, the one with most fields. */
     for (const char *separator = "\t;,|"; *separator != '\0'; separator++) {
-        size_t n_lines[FIELDS_MAX + 1] = {0}, n_split = 0;
-        for (size_t i = 0; i < sample->n; i++) {
-            (void)table_split(sample->lines[i], *separator, &fields);
-            n_lines[fields.n]++;
-            n_split += fields.n > 1;
-        }
+        size_t n_lines[FIELDS_MAX + 1] = {0};
+        size_t n_rows = count_rows(sample, *separator, n_lines);
         /* Bars are more often a part of keys than a separator. */
-        if (2 * n_split < sample->n || (*separator == '|' && best != ' ')) {
+        if (2 * (n_lines[0] + n_lines[1]) > n_rows || (*separator == '|' && best != ' ')) {
             continue;
         }
         for (size_t n = n_fields_min > 2 ? n_fields_min : 2; n <= FIELDS_MAX; n++) {

@@ -12,7 +12,7 @@
  * the row, which is a newline or the end of the text; or NULL if a quote is not closed. */
 const char *table_split(struct text text, char separator, struct fields *ret_fields);
 
-/* Guesses the separator of these lines, which have at least `n_fields_min` fields. */
+/* Guesses the separator of a sample that is not empty. Its rows have at least `n_fields_min` fields. */
 char table_guess_separator(const struct sample *sample, size_t n_fields_min);
 
 /* table_split() for the current line, which grows if a quoted field has line breaks. Returns 1, 0
