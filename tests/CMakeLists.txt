@@ -314,6 +314,7 @@ if(TIERKV_FUZZ)
                           tierkv_base)
     add_dependencies(fuzzers ${name})
   endforeach()
+  target_link_libraries(trace_fuzz PRIVATE benchlib)
   target_link_options(front_fuzz PRIVATE LINKER:--wrap=loop_view_renew)
   # It sees the states of libh2o's streams, as src/http/buffers.c does.
   target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o_internal)
