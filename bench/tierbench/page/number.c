@@ -144,8 +144,8 @@ bool estimate_has_interval(struct estimate estimate)
 
 struct number estimate_interval_text(struct estimate estimate, enum number_unit unit)
 {
-    struct number low = number_text(estimate.low, unit), high = number_text(estimate.high, unit),
-                  both;
+    struct number low = number_text(estimate.low, unit), high = number_text(estimate.high, unit);
+    struct number both = {{0}};
     size_t digits = strcspn(low.text, NO_BREAK_SPACE "/");
 
     if (strcmp(low.text + digits, high.text + strcspn(high.text, NO_BREAK_SPACE "/")) == 0) {

@@ -84,7 +84,7 @@ static void write_shortened(struct page *page, const char *text, double width_ma
     double half = (width_max - EM) / 2, width = 0;
     size_t n = 0;
 
-    while (text[n] != '\0' && n < sizeof(head) - 1 && (width += byte_width(text + n)) <= half) {
+    while (n < sizeof(head) - 1 && text[n] != '\0' && (width += byte_width(text + n)) <= half) {
         n++;
     }
     while (n > 0 && (text[n] & 0xc0) == 0x80) {
@@ -134,8 +134,7 @@ void svg_mark(struct page *page, double x, double y, enum svg_shape shape, const
         [SVG_DIAMOND] = "m0-5l5 5-5 5-5-5z",
         [SVG_WEDGE] = "m0 5.2l4.9-8.6h-9.8z",
         [SVG_PLUS] = "m-1.6-4.9h3.2v3.3h3.3v3.2h-3.3v3.3h-3.2v-3.3h-3.3v-3.2h3.3z",
-        [SVG_CROSS] = "m0-2.3l2.3-2.3 2.3 2.3-2.3 2.3 2.3 2.3-2.3 2.3-2.3-2.3-2.3 2.3-2.3-2.3 "
-                      "2.3-2.3-2.3-2.3 2.3-2.3z",
+        [SVG_CROSS] = "m0-2l3-3 2 2-3 3 3 3-2 2-3-3-3 3-2-2 3-3-3-3 2-2z",
     };
 
     fprintf(page->out, "<path class=\"%s\" d=\"M%.1f %.1f%s\">", classes, x, y, outlines[shape]);

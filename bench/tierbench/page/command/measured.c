@@ -43,7 +43,7 @@ enum number_unit measured_unit(enum figure_id id)
 
 struct number measured_name(enum figure_id id)
 {
-    struct number name;
+    struct number name = {{0}};
 
     text_format(name.text, sizeof(name.text), "%s", figures[id].words);
     name.text[0] = (char)toupper((unsigned char)name.text[0]);

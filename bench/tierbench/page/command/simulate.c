@@ -89,7 +89,7 @@ static struct axis capacity_axis(const struct grid *grid)
 /* Returns "a capacity of 3,211 objects". */
 static struct number capacity_text(const struct grid *grid, size_t c)
 {
-    struct number text;
+    struct number text = {{0}};
 
     text_format(text.text, sizeof(text.text), "a capacity of %s%s",
                 number_text(grid->capacities[c], grid->unit).text,

@@ -125,7 +125,7 @@ static void draw_spots(struct page *page, const struct series *series, const str
 /* The value of a single sample stands beside the name. */
 static struct number label_of(const struct series *series, size_t tier, enum number_unit unit)
 {
-    struct number label;
+    struct number label = {{0}};
     bool single = series->n == 1;
 
     text_format(label.text, sizeof(label.text), "%s%s%s", tier_names[tier], single ? " " : "",
