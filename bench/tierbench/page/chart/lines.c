@@ -280,7 +280,7 @@ static void draw_as_bars(struct page *page, const struct lines *chart)
         const struct point *point = last_point(&chart->lines[i]);
         if (point != NULL) {
             rows[dots.n++] =
-                dots_row(chart->lines[i].name, chart->lines[i].style, point->y, chart->y.unit);
+                dots_row(chart->lines[i].name, svg_style_of(1), point->y, chart->y.unit);
         }
     }
     dots_draw(page, &dots, false);

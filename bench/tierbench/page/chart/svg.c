@@ -135,6 +135,8 @@ void svg_mark(struct page *page, double x, double y, enum svg_shape shape, const
         [SVG_WEDGE] = "m0 5.2l4.9-8.6h-9.8z",
         [SVG_PLUS] = "m-1.6-4.9h3.2v3.3h3.3v3.2h-3.3v3.3h-3.2v-3.3h-3.3v-3.2h3.3z",
         [SVG_CROSS] = "m0-2l3-3 2 2-3 3 3 3-2 2-3-3-3 3-2-2 3-3-3-3 2-2z",
+        [SVG_STAR] = "m0-6l1.7 3.7 4 .4-3 2.8.8 4-3.5-2-3.5 2 .8-4-3-2.8 4-.4z",
+        [SVG_ARROW] = "m5.2 0l-8.6 4.9v-9.8z",
     };
 
     fprintf(page->out, "<path class=\"%s\" d=\"M%.1f %.1f%s\">", classes, x, y, outlines[shape]);

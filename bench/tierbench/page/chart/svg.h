@@ -23,6 +23,8 @@ enum svg_shape {
     SVG_WEDGE,
     SVG_PLUS,
     SVG_CROSS,
+    SVG_STAR,
+    SVG_ARROW,
     SVG_SHAPES,
 };
 
@@ -31,7 +33,7 @@ struct svg_style {
     enum svg_shape shape;
 };
 
-/* The first 35 styles differ even without colour. */
+/* The first 45 styles differ even without colour. */
 struct svg_style svg_style_of(size_t index);
 
 double svg_width(enum svg_size size);

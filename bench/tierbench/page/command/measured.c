@@ -176,9 +176,9 @@ static void draw_panel(struct page *page, const json_t *const *owners, size_t n,
                                    estimate_exact(member_value(json_array_get(rounds, i))), unit);
     }
     for (size_t i = 0; i < n; i++) {
-        rows[chart.n++] =
-            dots_row(n == 1 ? "mean" : member_text(owners[i], "policy"),
-                     svg_style_of(n == 1 ? 1 : i), measured_estimate(owners[i], id), unit);
+        rows[chart.n++] = dots_row(n == 1 ? "mean" : member_text(owners[i], "policy"),
+                                   svg_style_of(n == 1 || chart.bars ? 1 : i),
+                                   measured_estimate(owners[i], id), unit);
     }
     html_panel_begin(page, measured_name(id).text);
     dots_draw(page, &chart, true);

@@ -183,9 +183,10 @@ static void draw_changes(struct page *page, const struct grid *grid)
                             change_of(grid->cells[baseline][c], grid->cells[p][c]));
         }
     }
-    draw_by_capacity(page, grid, chart, subject,
-                     "This view separates policies that lie close together. At −10 % a policy has "
-                     "a tenth fewer misses.");
+    draw_by_capacity(
+        page, grid, chart, subject,
+        "This view separates policies that lie close together. At −10\u00a0% a policy has "
+        "a tenth fewer misses.");
     free(chart);
 }
 
