@@ -101,14 +101,23 @@ ALWAYS_INLINE int csv_split(struct parser *parser)
                : split_unusual(parser);
 }
 
-/* Programs that compute with fractions write 512.0. */
+/* Programs that compute with fractions write 512.0 and 1e+05. */
 static bool size_parse_unusual(struct text text, uint32_t *ret_size)
 {
     const char *point = memchr(text.bytes, '.', text.length);
+    uint64_t millionths;
 
-    /* Three zeros may also be thousands. */
-    return point != NULL && text_is_among(text_from(text, point), ".0 .00 ") &&
-           number_parse_32((struct text){text.bytes, (size_t)(point - text.bytes)}, ret_size);
+    /* Three zeros behind a point may also be thousands, and 12e3 may be hexadecimal. */
+    if (!text_has(text, "e+") &&
+        (point == NULL || !text_is_among(text_from(text, point), ".0 .00 "))) {
+        return false;
+    }
+    if (!duration_parse(text, UNIT_S, &millionths) || millionths % 1000000 != 0 ||
+        millionths / 1000000 > UINT32_MAX) {
+        return false;
+    }
+    *ret_size = (uint32_t)(millionths / 1000000);
+    return true;
 }
 
 /* Reads all but the key. Returns NULL, or why the row is no request. */

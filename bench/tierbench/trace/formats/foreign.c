@@ -18,6 +18,23 @@ static size_t count_byte(struct text text, char byte)
     return n;
 }
 
+/* Returns the first control byte if they are frequent, or NULL. */
+static const char *find_binary(struct text head)
+{
+    const char *first = NULL;
+    size_t n = 0, length = head.length < 4096 ? head.length : 4096;
+
+    for (size_t i = 0; i < length; i++) {
+        char byte = head.bytes[i];
+        if ((unsigned char)byte < ' ' && byte != '\n' && !is_blank(byte)) {
+            first = n++ == 0 ? &head.bytes[i] : first;
+        }
+    }
+    /* Keys may have a control byte as a separator, but not many different ones. */
+    return n > length / 32 && count_byte((struct text){head.bytes, length}, *first) < n ? first
+                                                                                        : NULL;
+}
+
 int foreign_refuse_wrapped(struct parser *parser)
 {
     static const struct {
@@ -45,29 +62,12 @@ int foreign_refuse_wrapped(struct parser *parser)
             return parser_fail(parser, PIPE_ADVICE, kinds[i].what, kinds[i].command);
         }
     }
-    if (memchr(head.bytes, '\n', head.length) == NULL && count_byte(head, '\0') == 0 &&
+    if (memchr(head.bytes, '\n', head.length) == NULL && find_binary(head) == NULL &&
         count_byte(text_trim(head), '\r') > 0) {
         return parser_fail(parser, PIPE_ADVICE, "text whose lines end with CR alone",
                            "tr '\\r' '\\n' < FILE");
     }
     return 0;
-}
-
-/* Returns the first control byte if they are frequent, or NULL. */
-static const char *find_binary(struct text head)
-{
-    const char *first = NULL;
-    size_t n = 0, length = head.length < 4096 ? head.length : 4096;
-
-    for (size_t i = 0; i < length; i++) {
-        char byte = head.bytes[i];
-        if ((unsigned char)byte < ' ' && byte != '\n' && !is_blank(byte)) {
-            first = n++ == 0 ? &head.bytes[i] : first;
-        }
-    }
-    /* Keys may have a control byte as a separator, but not many different ones. */
-    return n > length / 32 && count_byte((struct text){head.bytes, length}, *first) < n ? first
-                                                                                        : NULL;
 }
 
 /* Keys such as {user1}:name and [::1] are not JSON. */
@@ -99,11 +99,37 @@ static bool is_separated_by(const struct sample *sample, char separator, size_t 
             return false;
         }
     }
-    (void)fields_split(sample->lines[sample->n - 1], separator, &fields);
+    struct text last = sample->lines[sample->n - 1];
+    (void)fields_split_plain(last, &fields);
+    if (fields.n > 1 && fields.at[0].length > 0 && text_is_number(text_trim(fields.at[1]))) {
+        return false; /* A key and a size */
+    }
+    (void)fields_split(last, separator, &fields);
     for (size_t i = 0; i < fields.n && fields.n > 1; i++) {
         if (text_is_number(fields.at[i]) || (i > 0 && op_of_word(fields.at[i]) != 0)) {
             return true;
         }
+    }
+    return false;
+}
+
+/* Keys such as user|12|name come again, and do not begin with a time. */
+static bool lines_are_keys(struct text head, struct text example)
+{
+    uint64_t hashes[1024];
+
+    for (size_t n = 0; n < 1024 && head.length > 0 && !begins_with_digit(example);) {
+        struct text line = text_take_line(&head);
+        if (line.length == 0) {
+            continue;
+        }
+        hashes[n] = hash_of_text(line);
+        for (size_t i = 0; i < n; i++) {
+            if (hashes[i] == hashes[n]) {
+                return true;
+            }
+        }
+        n++;
     }
     return false;
 }
@@ -131,7 +157,7 @@ static bool begins_with_clock(struct text head)
         uint64_t second = hash_of_text(fields.at[1]);
         n_changes += n > 0 && second != previous_second;
         n_still += n > 0 && second != previous_second && time_us == previous_us;
-        n_dates += time_us / 1000000 >= 1000000000 && time_us / 1000000 < 2200000000;
+        n_dates += time_us / 1000000 >= 1100000000 && time_us / 1000000 < 2200000000;
         previous_us = time_us;
         previous_second = second;
         n++;
@@ -171,11 +197,13 @@ int foreign_refuse_lookalike(struct parser *parser)
         return refuse_at(parser, first.bytes, "this is only a pointer of Git LFS",
                          "get the trace with git lfs pull");
     }
-    if (is_separated_by(&sample, ';', 1) || is_separated_by(&sample, '|', 2)) {
+    if ((is_separated_by(&sample, ';', 1) || is_separated_by(&sample, '|', 2)) &&
+        !lines_are_keys(head, sample.lines[sample.n - 1])) {
         return refuse_at(parser, first.bytes, "this looks like a CSV with unknown columns",
                          COLUMNS_ADVICE "; " PLAIN_ADVICE);
     }
-    if (begins_with_clock(head)) {
+    /* A few lines with blanks are rather written by hand than exported. */
+    if ((sample.n == SAMPLE_LINES_MAX || count_byte(first, ',') > 0) && begins_with_clock(head)) {
         return refuse_at(parser, first.bytes, "the first column looks like a time, not like a key",
                          COLUMNS_ADVICE "; " PLAIN_ADVICE);
     }

@@ -44,6 +44,12 @@ static int libcachesim_start(struct parser *parser)
     return 0;
 }
 
+/* A blank follows each comma. */
+ALWAYS_INLINE struct text field_trim(struct text field)
+{
+    return text_trim(text_from(field, field.bytes + text_begins(field, " ")));
+}
+
 ALWAYS_INLINE int libcachesim_parse(struct parser *parser, struct trace_record *record)
 {
     struct libcachesim *state = parser->state;
@@ -53,7 +59,7 @@ ALWAYS_INLINE int libcachesim_parse(struct parser *parser, struct trace_record *
     if (state->fields.n < state->n_fields) {
         return line_refuse(parser, "the line has too few fields");
     }
-    struct text object = text_trim(at[OBJECT]);
+    struct text object = field_trim(at[OBJECT]);
     uint64_t number;
     *record = (struct trace_record){
         .key_hash = number_parse(object, &number) ? hash_of_number(number) : hash_of_text(object),
@@ -62,7 +68,7 @@ ALWAYS_INLINE int libcachesim_parse(struct parser *parser, struct trace_record *
     if (!time_parse(text_trim(at[TIME]), UNIT_S, &record->time_us)) {
         return line_refuse(parser, "the time is not a number");
     }
-    if (!number_parse_32(text_trim(at[SIZE]), &record->size)) {
+    if (!number_parse_32(field_trim(at[SIZE]), &record->size)) {
         return line_refuse(parser, "the size is not a number below 2^32");
     }
     return object.length == 0 ? line_refuse(parser, "no key") : record->size > 0;

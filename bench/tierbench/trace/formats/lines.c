@@ -2,6 +2,18 @@
  * many requests, looks ahead. */
 #include "tierbench/trace/formats/lines.h"
 
+struct text text_trim_blanks(struct text text)
+{
+    while (text.length > 0 && is_blank(text.bytes[0])) {
+        text.bytes++;
+        text.length--;
+    }
+    while (text.length > 0 && is_blank(text.bytes[text.length - 1])) {
+        text.length--;
+    }
+    return text;
+}
+
 int line_next_after_fill(struct parser *parser)
 {
     struct input *input = &parser->input;

@@ -42,17 +42,15 @@ static inline bool is_blank(char byte)
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
 
+/* For text_trim(). */
+struct text text_trim_blanks(struct text text);
+
 ALWAYS_INLINE struct text text_trim(struct text text)
 {
-    while (text.length > 0 && (unsigned char)text.bytes[0] <= ' ' && is_blank(text.bytes[0])) {
-        text.bytes++;
-        text.length--;
-    }
-    while (text.length > 0 && (unsigned char)text.bytes[text.length - 1] <= ' ' &&
-           is_blank(text.bytes[text.length - 1])) {
-        text.length--;
-    }
-    return text;
+    bool bare = text.length == 0 || ((unsigned char)text.bytes[0] > ' ' &&
+                                     (unsigned char)text.bytes[text.length - 1] > ' ');
+
+    return __builtin_expect(bare, 1) ? text : text_trim_blanks(text);
 }
 
 static inline const char *text_end(struct text text)
