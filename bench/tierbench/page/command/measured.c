@@ -157,6 +157,14 @@ static const json_t *rounds_of(const json_t *owner, enum figure_id id)
                            "values");
 }
 
+/* A load may have no reads, or no writes. */
+static size_t count_rounds(const json_t *owner)
+{
+    size_t n = json_array_size(rounds_of(owner, FIGURE_reads_per_second));
+
+    return n > 0 ? n : json_array_size(rounds_of(owner, FIGURE_writes_per_second));
+}
+
 static void draw_panel(struct page *page, const json_t *const *owners, size_t n, enum figure_id id,
                        bool intervals)
 {
@@ -195,7 +203,7 @@ static void write_rounds(struct page *page, const json_t *owner)
             table_column(&table, measured_name(*id).text, measured_unit(*id));
         }
     }
-    for (size_t i = 0; i < json_array_size(rounds_of(owner, FIGURE_reads_per_second)); i++) {
+    for (size_t i = 0; i < count_rounds(owner); i++) {
         table_row(&table);
         table_number(&table, (double)i + 1, NUMBER_COUNT);
         for (const enum figure_id *id = main_figures; *id != FIGURES_N; id++) {
@@ -210,9 +218,10 @@ static void write_rounds(struct page *page, const json_t *owner)
 
 void measured_comparison(struct page *page, const json_t *const *owners, size_t n)
 {
-    bool intervals = json_array_size(rounds_of(owners[0], FIGURE_reads_per_second)) > 1;
+    bool intervals = count_rounds(owners[0]) > 1;
 
-    if ((n == 1 && !intervals) || !any_has(owners, n, FIGURE_reads_per_second)) {
+    if ((n == 1 && !intervals) ||
+        !(any_has(owners, n, FIGURE_reads_per_second) || any_has(owners, n, FIGURE_write_p99_us))) {
         return;
     }
     html_figure_begin(

@@ -18,7 +18,7 @@
 static const char *const tier_names[TIERS] = {"hot", "warm", "cold"};
 
 static const struct kind {
-    const char *title, *explanation, *axis;
+    const char *title, *explanation, *axis, *nothing;
     enum number_unit unit;
     const char *members[TIERS];
 } kinds[] = {
@@ -26,11 +26,13 @@ static const struct kind {
                          "The share of the reads that each tier answered. Hot is memory, warm is "
                          "SSD, cold is disk.",
                          "Share of reads",
+                         "No tier answered a read.",
                          NUMBER_SHARE,
                          {"share_hot", "share_warm", "share_cold"}},
     [TIMELINE_BYTES] = {"Data by tier over time",
                         "The space that each tier used, stacked. A value can be in several tiers.",
                         "Used space",
+                        "The tiers were empty.",
                         NUMBER_BYTES,
                         {"hot_bytes", "warm_bytes", "cold_bytes"}},
 };
@@ -55,6 +57,7 @@ static void read_series(const json_t *owner, const struct kind *kind, struct ser
 
     series->name = member_text(owner, "policy");
     series->averaged = stride > 1;
+    series->n = 0;
     for (size_t first = 0; first < n; first += stride) {
         struct step step = {0};
         double weights = 0;
@@ -156,17 +159,25 @@ static void draw_names(struct page *page, const struct series *series, const str
     }
 }
 
+static bool is_empty(const struct series *series)
+{
+    for (size_t i = 0; i < series->n; i++) {
+        if (level(&series->steps[i], TIERS) > 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void draw(struct page *page, const struct series *series, struct axis y, enum svg_size size)
 {
     struct axis x = axis_make("Time", NUMBER_SECONDS, false);
     double width = svg_width(size), top = 36, bottom = top + (size == SVG_SIZE_WIDE ? 220 : 156);
-    bool empty = true;
 
     x.tight = true;
     axis_include(&x, 0);
     for (size_t i = 0; i < series->n; i++) {
         axis_include(&x, series->steps[i].end_seconds);
-        empty &= level(&series->steps[i], TIERS) == 0;
     }
     double names_width = 0;
     for (size_t t = 0; t < TIERS; t++) {
@@ -182,11 +193,6 @@ static void draw(struct page *page, const struct series *series, struct axis y, 
         svg_line(page, x.from, tick, x.to, tick, "grid over");
     }
     axis_draw_horizontal(page, &x, bottom, bottom, width);
-    if (empty) {
-        svg_text(page, (x.from + x.to) / 2, (top + bottom) / 2, SVG_MIDDLE, "note",
-                 y.unit == NUMBER_SHARE ? "No tier answered a read" : "The tiers were empty",
-                 width);
-    }
     draw_names(page, series, &x, &y);
     if (size != SVG_SIZE_NARROW) {
         draw_spots(page, series, &x, &y);
@@ -264,13 +270,17 @@ void timeline_figure(struct page *page, const json_t *const *owners, size_t n,
 {
     struct series *all = html_allocate(page, n, sizeof(*all));
     size_t n_drawn = 0;
+    bool sampled = false;
 
     for (size_t i = 0; all != NULL && i < n; i++) {
         read_series(owners[i], &kinds[kind], &all[n_drawn]);
-        n_drawn += all[n_drawn].n > 0;
+        sampled |= all[n_drawn].n > 0;
+        n_drawn += !is_empty(&all[n_drawn]);
     }
     if (n_drawn > 0) {
         write_figure(page, all, n_drawn, &kinds[kind]);
+    } else if (sampled) {
+        html_remark(page, kinds[kind].nothing);
     }
     free(all);
 }
