@@ -295,6 +295,24 @@ static void each_round_gives_all_policies_the_next_seed(void **state)
     json_decref(second);
 }
 
+static void each_round_generates_its_trace_with_the_next_seed(void **state)
+{
+#define GENERATED(seed)                                                                            \
+    "run", "--dir", data_dir, "--format=json", "--requests=2000",                                  \
+        "--generate=zipf:keys=100,requests=2000,read_share=0.5,seed=" seed
+    json_t *both = results_of(tierbench(GENERATED("7"), "--rounds=2", NULL));
+    json_t *second = results_of(tierbench(GENERATED("8"), NULL));
+    char *text = json_dumps(both, 0);
+    double expected = writes_per_read(policy_at(second, 0), 0);
+
+    assert_true(fabs(writes_per_read(policy_at(both, 0), 1) - expected) < 1e-6);
+    assert_true(fabs(writes_per_read(policy_at(both, 0), 0) - expected) > 1e-4);
+    assert_contains(text, "\"seeds\": [7, 8]");
+    free(text);
+    json_decref(both);
+    json_decref(second);
+}
+
 /* A terminal shows the progress, and with it the order. */
 static void each_round_begins_with_the_next_policy(void **state)
 {
@@ -463,6 +481,7 @@ int main(void)
         TEST(json_names_a_trace_whose_path_is_no_utf8),
         TEST(a_long_path_is_cut_between_characters),
         TEST(each_round_gives_all_policies_the_next_seed),
+        TEST(each_round_generates_its_trace_with_the_next_seed),
         TEST(each_round_begins_with_the_next_policy),
         TEST(table_and_csv_have_the_intervals),
         TEST(a_run_of_one_sample_has_a_page_splits_and_a_line),

@@ -124,7 +124,7 @@ json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds
         "machine", machine(), "rounds", (json_int_t)(n_seeds > 0 ? n_seeds : 1), "seeds", list);
 }
 
-json_t *results_about_rounds(const char *command, uint64_t seed, size_t rounds)
+json_t *results_about_rounds(const char *command, bool seeded, uint64_t seed, size_t rounds)
 {
     uint64_t seeds[STATISTICS_ROUNDS_MAX] = {0};
 
@@ -132,7 +132,11 @@ json_t *results_about_rounds(const char *command, uint64_t seed, size_t rounds)
     for (size_t i = 0; i < rounds; i++) {
         seeds[i] = seed + i;
     }
-    return results_about(command, seeds, rounds);
+    json_t *about = results_about(command, seeds, rounds);
+    if (!seeded) {
+        json_array_clear(json_object_get(about, "seeds"));
+    }
+    return about;
 }
 
 json_t *results_unless(int error, json_t *value)

@@ -4,6 +4,7 @@
 #define TIERKV_BENCH_TIERBENCH_BASE_RESULTS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -16,8 +17,9 @@ void results_begin(int argc, char **argv);
  * round. NULL if out of memory, like the next functions. */
 json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds);
 
-/* The same for rounds with the seeds `seed`, `seed` + 1, and so on. */
-json_t *results_about_rounds(const char *command, uint64_t seed, size_t rounds);
+/* The same for rounds with the seeds `seed`, `seed` + 1, and so on. Without `seeded` it names
+ * none. */
+json_t *results_about_rounds(const char *command, bool seeded, uint64_t seed, size_t rounds);
 
 /* Returns {"mean", "low", "high", "values"} for a figure of `n` rounds that cannot be negative.
  * The interval is cut at 0. */

@@ -96,8 +96,8 @@ static int digest_trace(struct source *source, const struct source_options *opti
     return error;
 }
 
-static int open_trace(struct source *source, const struct source_options *options, char *error_text,
-                      size_t error_text_size)
+static int open_trace(struct source *source, const struct source_options *options, uint64_t round,
+                      char *error_text, size_t error_text_size)
 {
     const char *name = options->trace != NULL ? options->trace : options->generate;
     struct trace_options wanted = {
@@ -105,9 +105,10 @@ static int open_trace(struct source *source, const struct source_options *option
         .sizing = TRACE_SIZING_BY_KEY,
         .numbered = true,
         .timed = true};
-    int error = options->trace != NULL
-                    ? trace_load(name, &wanted, &source->trace, error_text, error_text_size)
-                    : trace_generate(name, 0, &wanted, &source->trace, error_text, error_text_size);
+    int error =
+        options->trace != NULL
+            ? trace_load(name, &wanted, &source->trace, error_text, error_text_size)
+            : trace_generate(name, round, &wanted, &source->trace, error_text, error_text_size);
 
     if (error != 0) {
         return -1;
@@ -153,7 +154,7 @@ int source_open(struct source *source, const struct source_options *options, cha
         return -1;
     }
     if (generate || options->trace != NULL) {
-        return open_trace(source, options, error_text, error_text_size);
+        return open_trace(source, options, 0, error_text, error_text_size);
     }
     zipf_init(&source->zipf, source->keys, options->zipf);
     return 0;
@@ -164,6 +165,26 @@ void source_close(struct source *source)
     trace_close(&source->trace);
     free(source->key_sizes);
     source->key_sizes = NULL;
+}
+
+int source_begin_round(struct source *source, const struct source_options *options, uint64_t round)
+{
+    char error_text[512];
+
+    if (round == 0 || options->generate[0] == '\0') {
+        return 0;
+    }
+    source_close(source);
+    if (open_trace(source, options, round, error_text, sizeof(error_text)) != 0) {
+        fprintf(stderr, "tierbench: %s\n", error_text);
+        return -1;
+    }
+    return 0;
+}
+
+uint64_t source_seed(const struct source *source, const struct source_options *options)
+{
+    return source->from_trace ? source->trace.seed : options->seed;
 }
 
 void source_rewind(struct source *source)
@@ -306,7 +327,8 @@ void source_describe(const struct source *source, const struct source_options *o
                     "%s: %" PRIu64 " requests, %" PRIu64
                     " keys%s; values of %s bytes; seed %" PRIu64,
                     options->trace != NULL ? options->trace : options->generate,
-                    source->trace.n_requests, source->keys, sample, value_bytes, options->seed);
+                    source->trace.n_requests, source->keys, sample, value_bytes,
+                    options->trace != NULL ? options->seed : source->trace.seed);
     } else {
         text_format(text, text_size,
                     "zipf %g: %.0f %% reads, %" PRIu64 " keys; values of %s bytes; seed %" PRIu64,

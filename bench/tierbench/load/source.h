@@ -27,7 +27,7 @@
     X(text, generate, "", 0, 0,                                                                    \
       "Generated trace: zipf, shift or scan. See tierbench simulate --help.")                      \
     X(count, requests, "0", 0, 1e18, "Number of requests; 0 sends them for --seconds.")            \
-    X(count, seed, "1", 0, 1e18, "Seed of the random numbers.")
+    X(count, seed, "1", 0, 1e18, "Seed of the random numbers. A trace has its own.")
 
 struct source_options {
 #define X(type, field, text_default, least, most, help) OPTION_FIELD_##type(field)
@@ -73,6 +73,13 @@ struct source_request {
 int source_open(struct source *source, const struct source_options *options, char *error_text,
                 size_t error_text_size);
 void source_close(struct source *source);
+
+/* Prepares a round, from 0 on. A generated trace is made again with its seed plus `round`, so that
+ * `keys` may change. Returns 0, or -1 after a message on stderr. */
+int source_begin_round(struct source *source, const struct source_options *options, uint64_t round);
+
+/* The seed of the first round. A trace file has none. */
+uint64_t source_seed(const struct source *source, const struct source_options *options);
 
 /* Begins the requests anew, while no cursor is in use. A trace gives the same ones again; without a
  * trace they depend on the seeds of the cursors. */

@@ -128,7 +128,8 @@ json_t *replay_report_json(const struct replay_report *report)
         {"intervals", figure_intervals_json(report->figures)},
         {"series", json_of_series(&report->series)},
         {"tier_latency", json_of_tier_latency(report)},
-        {"about", results_about_rounds("replay", options->source.seed, options->rounds)},
+        {"about",
+         results_about_rounds("replay", !report->same_requests, report->seed, options->rounds)},
         {"findings", replay_report_findings(report)},
         {"notes", replay_report_notes(report)},
     };

@@ -165,7 +165,10 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
     double seconds = 0;
 
     replay->seed = options->source.seed + round;
-    if (options->load != 0) {
+    if (!report->same_requests &&
+        source_begin_round(replay->source, &options->source, round) != 0) {
+        atomic_store(&replay->failed, true);
+    } else if (options->load != 0) {
         load_cluster(replay, &counts, &report->load_seconds);
     }
     if (atomic_load(&replay->failed)) {
@@ -206,7 +209,10 @@ static int run_replay(const struct replay_options *options, struct source *sourc
     }
     report->options = options;
     report->keys = source->keys;
-    report->from_trace = source->from_trace;
+    /* Another generated trace has other keys, which only a new load brings. */
+    report->same_requests = options->source.trace != NULL ||
+                            (source->from_trace && options->load == 0 && options->rounds > 1);
+    report->seed = source_seed(source, &options->source);
     source_describe(source, &options->source, report->load, sizeof(report->load));
     if (replay_metrics_ask(options, &hits) == 0) {
         replay_fail(&replay, options->http, "no node answers GET /metrics over HTTP/2");

@@ -110,7 +110,7 @@ json_t *replay_report_notes(const struct replay_report *report)
     const struct replay_options *options = report->options;
     json_t *notes = json_array();
 
-    ranking_explain(notes, options->rounds, report->from_trace);
+    ranking_explain(notes, options->rounds, report->same_requests);
     if (options->rounds > 1) {
         results_say(notes, "Each round finds the cluster as the round before left it.");
     }

@@ -10,7 +10,8 @@ struct replay_report {
     const struct replay_options *options;
     char load[512]; /* One line that describes it */
     uint64_t keys;
-    bool from_trace;
+    bool same_requests; /* In each round */
+    uint64_t seed;      /* Else: that of the first round */
     struct replay_counts counts;
     double load_seconds; /* 0 if nothing was loaded */
     double seconds;

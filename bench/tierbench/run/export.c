@@ -303,7 +303,8 @@ json_t *run_report_json(const struct run_report *report)
         error |= json_object_set_new(root, "target_us", json_real(options->target_us));
     }
     error |= json_object_set_new(
-        root, "about", results_about_rounds("run", options->source.seed, options->rounds));
+        root, "about",
+        results_about_rounds("run", !report->same_requests, report->seed, options->rounds));
     error |= json_object_set_new(root, "findings", run_report_findings(report));
     error |= json_object_set_new(root, "notes", run_report_notes(report, true));
     return results_unless(error, root);

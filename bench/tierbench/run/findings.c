@@ -73,7 +73,7 @@ json_t *run_report_notes(const struct run_report *report, bool with_splits)
 {
     json_t *notes = json_array();
 
-    ranking_explain(notes, report->options->rounds, report->from_trace);
+    ranking_explain(notes, report->options->rounds, report->same_requests);
     if (report->options->rounds > 1 && report->n_outcomes > 1) {
         results_say(notes, "The policies took turns, and are compared round by round. Noise means "
                            "that these rounds cannot tell; more rounds show smaller differences.");

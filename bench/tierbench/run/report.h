@@ -10,7 +10,8 @@ struct run_report {
     const struct run_options *options;
     const char *load; /* One line that describes it */
     uint64_t keys;
-    bool from_trace;
+    bool same_requests;                  /* In each round */
+    uint64_t seed;                       /* Else: that of the first round */
     struct run_outcome *const *outcomes; /* One for each policy, with all rounds; at least one */
     size_t n_outcomes;
 };

@@ -209,13 +209,17 @@ static int run_rounds(const struct rounds *rounds, struct run_outcome *outcomes)
     struct run_report report = {.options = options,
                                 .load = load,
                                 .keys = rounds->source->keys,
-                                .from_trace = rounds->source->from_trace,
+                                .same_requests = options->source.trace != NULL,
+                                .seed = source_seed(rounds->source, &options->source),
                                 .outcomes = complete};
 
     source_describe(rounds->source, &options->source, load, sizeof(load));
     for (uint64_t round = 0; round < options->rounds; round++) {
         if (options->rounds > 1 && isatty(STDERR_FILENO) != 0) {
             fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", round + 1, options->rounds);
+        }
+        if (source_begin_round(rounds->source, &options->source, round) != 0) {
+            return 1;
         }
         run_round(rounds, round, outcomes);
     }
