@@ -71,8 +71,8 @@ static bool find_plain_names(struct text line, char separator, struct columns *c
         [COLUMN_KEY] = "key ",
         [COLUMN_SIZE] = "size ",
         [COLUMN_OP] = "op ",
-        [COLUMN_TIME] = "time timestamp time_s time_ms time_us time_ns timestamp_s timestamp_ms "
-                        "timestamp_us timestamp_ns ",
+        [COLUMN_TIME] = ("time timestamp time_s time_ms time_us time_ns timestamp_s timestamp_ms "
+                         "timestamp_us timestamp_ns "),
         [COLUMN_TTL] = "ttl ttl_s ttl_ms ",
     };
     struct fields fields;
@@ -218,7 +218,7 @@ static const char *take_item(struct text item, struct wish *wish, struct columns
 static int wish_parse(struct parser *parser, struct wish *wish, struct columns *columns)
 {
     size_t length = strlen(parser->columns);
-    struct fields items;
+    struct fields items = {0};
 
     if (length > OPTION_BYTES_MAX) {
         return parser_fail(parser, "--columns is longer than %d bytes", OPTION_BYTES_MAX);

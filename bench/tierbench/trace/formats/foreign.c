@@ -5,7 +5,7 @@
 #include "tierbench/trace/formats/codec.h"
 #include "tierbench/trace/formats/times.h"
 
-#define PIPE_ADVICE  "the file is %s; pipe it in: %s | tierbench ... --trace -"
+#define PIPE_ADVICE  "the file is %s; give - as the trace, and pipe it in: %s | tierbench ..."
 #define PLAIN_ADVICE "if it is a plain trace, add --trace-format plain"
 
 static size_t count_byte(struct text text, char byte)
@@ -31,8 +31,8 @@ static const char *find_binary(struct text head)
         }
     }
     /* Keys may have a control byte as a separator, but not many different ones. */
-    return n > length / 32 && count_byte((struct text){head.bytes, length}, *first) < n ? first
-                                                                                        : NULL;
+    bool varied = first != NULL && count_byte((struct text){head.bytes, length}, *first) < n;
+    return varied && n > length / 32 ? first : NULL;
 }
 
 int foreign_refuse_wrapped(struct parser *parser)

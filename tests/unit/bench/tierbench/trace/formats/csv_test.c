@@ -49,8 +49,7 @@ static void the_separator_is_found(void **state)
         "1.5\ta, b\t5\n2\tb, c\t6\n",
         " 1.5   a 5\n2 \tb 6\n",
         "1.5|a|5\n2|b|6\n",
-        "\xef\xbb\xbf"
-        "1.5, a;b, 5\r\n2, b;c, 6\r\n",
+        "\357\273\2771.5, a;b, 5\r\n2, b;c, 6\r\n",
         "1.5,a|b|c|d,5\n2,b|c|d|e,6\n",
     };
 
