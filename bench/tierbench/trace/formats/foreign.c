@@ -95,14 +95,15 @@ static bool is_separated_by(const struct sample *sample, char separator, size_t 
     struct fields fields;
 
     for (size_t i = 0; i < sample->n; i++) {
-        if (n < n_min || count_byte(sample->lines[i], separator) != n) {
+        (void)fields_split_plain(sample->lines[i], &fields);
+        bool has_size = fields.n > 1 && text_is_number(text_trim(fields.at[1]));
+        if (has_size || n < n_min || count_byte(sample->lines[i], separator) != n) {
             return false;
         }
     }
     struct text last = sample->lines[sample->n - 1];
-    (void)fields_split_plain(last, &fields);
-    if (fields.n > 1 && fields.at[0].length > 0 && text_is_number(text_trim(fields.at[1]))) {
-        return false; /* A key and a size */
+    if (separator == '|' && sample->n < 8 && !begins_with_digit(last)) {
+        return false; /* Bars are usual in keys, and a few lines prove nothing */
     }
     (void)fields_split(last, separator, &fields);
     for (size_t i = 0; i < fields.n && fields.n > 1; i++) {

@@ -39,7 +39,9 @@ static void odd_keys_are_keys(void **state)
     assert_reads("a\x01x\nb\x01y\n", "plain: A r, B r");
     assert_reads("key|1\nkey|2\n", "plain: A r, B r");
     assert_reads("u|1|a 5\nu|2|a 6\n", "plain: A r 5, B r 6");
-    assert_reads("u|1|a\nu|2|a\nu|1|a\n", "plain: A r, B r, A r");
+    assert_reads("u;1\nu;2\nu;1\n", "plain: A r, B r, A r");
+    assert_reads("u|1|a\n", "plain: A r");
+    assert_reads("1;2 5\n3;4\n", "plain: A r 5, B r");
     assert_reads("1700000000 1\n1700000001 2\n1700000002 3\n", "plain: A r 1, B r 2, C r 3");
     assert_reads("/a;v=1\n/b;v=2\n", "plain: A r, B r");
     assert_reads("1700000000 4096\n1700000001 4096\n1700000002 4096\n",
