@@ -94,6 +94,7 @@ static struct figure_text text_with(enum figure_unit unit, struct interval inter
         text_format(result.text, sizeof(result.text), "%.*f%s (%.*f to %.*f)", decimals, mean,
                     suffix, decimals, interval.low * factor, decimals, interval.high * factor);
     }
+    text_group_digits(result.text, sizeof(result.text));
     return result;
 }
 

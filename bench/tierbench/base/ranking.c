@@ -157,6 +157,7 @@ void ranking_explain(json_t *notes, size_t rounds, bool same_requests)
     if (rounds > 1) {
         results_say(notes,
                     "Figures are means of %zu rounds, and ranges are 95 %% confidence intervals. "
+                    "Only tables of latencies merge the calls of all rounds. "
                     "Samples over time come from the first round.%s",
                     rounds,
                     same_requests ? " Each round sent the same requests, so that the intervals "

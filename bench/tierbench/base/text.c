@@ -93,6 +93,21 @@ char *text_utf8(const char *text)
     return copy;
 }
 
+void text_group_digits(char *text, size_t size)
+{
+    for (char *at = text; *at != '\0';) {
+        size_t digits = strspn(at, "0123456789");
+        bool fraction = at > text && at[-1] == '.';
+        if (digits <= 3 || fraction || strlen(text) + 1 == size) {
+            at += digits > 0 ? digits : 1;
+            continue;
+        }
+        at += (digits - 1) % 3 + 1;
+        memmove(at + 1, at, strlen(at) + 1);
+        *at++ = ',';
+    }
+}
+
 void text_make_printable(char *text)
 {
     for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++) {

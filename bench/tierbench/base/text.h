@@ -13,6 +13,9 @@ __attribute__((format(printf, 3, 4))) void text_format(char *text, size_t size, 
  * memory. */
 char *text_utf8(const char *text);
 
+/* Puts commas between the thousands of each number in the text, as far as `size` has room. */
+void text_group_digits(char *text, size_t size);
+
 /* Replaces each control character by ?, so that a terminal shows the text and does not obey it. */
 void text_make_printable(char *text);
 

@@ -61,24 +61,20 @@ static int decimals_for(double value, int digits)
 /* `value` is not negative. Groups the thousands. */
 static struct number digits_of(double value, int decimals, bool trims_zeros)
 {
-    struct number plain, grouped = {{0}};
+    struct number plain;
 
     if (value >= 1e15 || (value > 0 && value < 1e-7)) {
         snprintf(plain.text, sizeof(plain.text), "%.*g", trims_zeros ? TICK_DIGITS : 3, value);
         return plain;
     }
     size_t length = (size_t)snprintf(plain.text, sizeof(plain.text), "%.*f", decimals, value);
-    size_t whole = strcspn(plain.text, "."), n = 0;
+    size_t whole = strcspn(plain.text, ".");
     while (trims_zeros && length > whole && strchr("0.", plain.text[length - 1]) != NULL) {
         length--;
     }
-    for (size_t i = 0; i < length; i++) {
-        if (i > 0 && i < whole && (whole - i) % 3 == 0) {
-            grouped.text[n++] = ',';
-        }
-        grouped.text[n++] = plain.text[i];
-    }
-    return grouped;
+    plain.text[length] = '\0';
+    text_group_digits(plain.text, sizeof(plain.text));
+    return plain;
 }
 
 static struct number format(double value, enum number_unit unit, bool tick)

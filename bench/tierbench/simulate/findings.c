@@ -10,8 +10,9 @@
 #include <math.h>
 #include <string.h>
 
-#define NAMES_BYTES    1024
-#define CAPACITY_BYTES 96
+#define NAMES_BYTES     1024
+#define CAPACITY_BYTES  96
+#define CAPACITIES_TOLD 5 /* The first, the last, and some between them */
 
 /* A list of names for a sentence. */
 struct names {
@@ -41,16 +42,19 @@ static void capacity_text(const struct study *study, size_t c, char text[CAPACIT
     size_t unit = 0;
     char share[32];
 
-    snprintf(share, sizeof(share), percent < 100 ? "%.3g" : "%.0f", percent);
-    if (!study->options->by_bytes) {
-        snprintf(text, CAPACITY_BYTES, "%" PRIu64 " object%s (%s %% of the keys)", capacity->whole,
-                 capacity->whole == 1 ? "" : "s", share);
-        return;
-    }
+    snprintf(share, sizeof(share), percent < 9.95 ? "%.2g" : "%.0f", percent);
     for (; amount >= 1024 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++) {
         amount /= 1024;
     }
-    snprintf(text, CAPACITY_BYTES, "%.4g %s (%s %% of the data)", amount, units[unit], share);
+    if (study->options->by_bytes) {
+        snprintf(text, CAPACITY_BYTES,
+                 amount < 1000 ? "%.3g %s (%s %% of the data)" : "%.0f %s (%s %% of the data)",
+                 amount, units[unit], share);
+    } else {
+        snprintf(text, CAPACITY_BYTES, "%" PRIu64 " object%s (%s %% of the keys)", capacity->whole,
+                 capacity->whole == 1 ? "" : "s", share);
+    }
+    text_group_digits(text, CAPACITY_BYTES);
 }
 
 static bool judged_by_rounds(const struct study *study)
@@ -140,7 +144,7 @@ static void tell_capacity(const struct study *study, size_t c, json_t *findings)
     struct names winners = {0}, near = {0};
     size_t n_competing = 0;
     bool known = true;
-    char capacity[CAPACITY_BYTES], ratio[64], gain[96] = "", lead[NAMES_BYTES + 64] = "";
+    char capacity[CAPACITY_BYTES], ratio[64], gain[96] = "", lead[NAMES_BYTES + 96] = "";
 
     for (size_t p = 0; p < options->n_policies; p++) {
         const struct study_cell *cell = study_cell(study, c, p);
@@ -170,7 +174,8 @@ static void tell_capacity(const struct study *study, size_t c, json_t *findings)
                  options->policies[baseline].name);
     }
     if (near.n > 0) {
-        snprintf(lead, sizeof(lead), " The lead over %s is noise.", names_text(&near));
+        snprintf(lead, sizeof(lead), " The lead over %s is noise: it varies too much between %s.",
+                 names_text(&near), judged_by_rounds(study) ? "the seeds" : "parts of the trace");
     } else if (known) {
         snprintf(lead, sizeof(lead), " The lead holds.");
     }
@@ -221,8 +226,9 @@ json_t *simulate_findings(const struct study *study)
     if (study->options->n_policies > 1 && study->n_capacities > 1) {
         tell_overall(study, findings);
     }
-    for (size_t c = 0; c < study->n_capacities; c++) {
-        tell_capacity(study, c, findings);
+    size_t n = study->n_capacities < CAPACITIES_TOLD ? study->n_capacities : CAPACITIES_TOLD;
+    for (size_t i = 0; i < n; i++) {
+        tell_capacity(study, n > 1 ? i * (study->n_capacities - 1) / (n - 1) : 0, findings);
     }
     return findings;
 }
@@ -251,8 +257,8 @@ static void tell_method(const struct study *study, json_t *notes)
     }
     if (options->n_policies > 1 && parts > 1) {
         results_say(notes,
-                    "A lead is noise if it varies too much between %zu equal parts of the trace: "
-                    "the 95 %% interval of the difference contains zero.",
+                    "Leads are judged on %zu equal parts of the trace. A lead is noise if "
+                    "the 95 %% interval of its difference contains zero.",
                     parts);
     } else if (options->n_policies > 1) {
         results_say(notes, "The trace is too short to tell a lead from noise.");

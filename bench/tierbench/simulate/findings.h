@@ -8,7 +8,7 @@
 
 /* Each returns an array of strings, or NULL if out of memory. */
 
-/* Which policy misses least at each capacity, and whether its lead is noise. */
+/* Which policy misses least at up to five capacities, and whether its lead is noise. */
 json_t *simulate_findings(const struct study *study);
 
 /* What the trace has, what was left out, and what the intervals mean. */

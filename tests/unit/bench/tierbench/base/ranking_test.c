@@ -66,7 +66,7 @@ static void one_round_names_no_winner_and_says_what_to_type(void **state)
 {
     all[0][FIGURE_writes_per_second] = (struct figure_values){1, {1000}};
     all[1][FIGURE_writes_per_second] = (struct figure_values){1, {2000}};
-    TOLD(2, 1, "In this round sieve had the best write rate: 2000/s, against 1000/s for lru.",
+    TOLD(2, 1, "In this round sieve had the best write rate: 2,000/s, against 1,000/s for lru.",
          "One round cannot tell a difference from noise. Add --rounds 5 to get intervals.");
 }
 

@@ -58,6 +58,16 @@ static void a_text_is_cut_between_characters(void **state)
     assert_cut("abc", 1, "");
 }
 
+static void thousands_get_commas_while_there_is_room(void **state)
+{
+    char text[40] = "1234567.12345 of 999 and 1000", tight[9] = "1234567";
+
+    text_group_digits(text, sizeof(text));
+    assert_string_equal(text, "1,234,567.12345 of 999 and 1,000");
+    text_group_digits(tight, sizeof(tight));
+    assert_string_equal(tight, "1,234567");
+}
+
 static void a_long_text_continues_below_its_beginning(void **state)
 {
     char *output = NULL, word[71];
@@ -83,6 +93,7 @@ int main(void)
         cmocka_unit_test(characters_of_utf8_stay),
         cmocka_unit_test(other_bytes_are_replaced_one_by_one),
         cmocka_unit_test(a_text_is_cut_between_characters),
+        cmocka_unit_test(thousands_get_commas_while_there_is_room),
         cmocka_unit_test(a_long_text_continues_below_its_beginning),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -160,9 +160,9 @@ static void a_lead_is_told_from_noise(void **state)
     assert_says("findings", "The lead holds.");
     /* If all keys are equally popular, no policy is better than another. */
     simulate(ZIPF ",theta=0", "--policies=lru,sieve", "--capacities=100", "--rounds=5");
-    assert_says("findings", "is noise.");
+    assert_says("findings", "is noise: it varies too much between the seeds.");
     simulate(ZIPF ",theta=0", "--policies=lru,sieve", "--capacities=100");
-    assert_says("findings", "is noise.");
+    assert_says("findings", "is noise: it varies too much between parts of the trace.");
 }
 
 /* The keys alone would take 128 MB in a table, and the requests 100 MB. */
