@@ -1,6 +1,7 @@
 # tests/unit/PATH/x_test.c tests PATH/x.c; each is one program. Labels: unit, integration, crash (those that
 # kill), concurrent (worth a run under ThreadSanitizer), long (not run under AddressSanitizer: what they add
 # is disturbance, and shorter ones run the same code), static (no program of ours runs).
+# PROCESSORS counts in halves: 2 for a test that computes, 1 for a test that mostly waits.
 include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include
                     ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tiers ${CMAKE_CURRENT_SOURCE_DIR})
 
@@ -157,7 +158,7 @@ foreach(source ${unit_sources})
   target_link_libraries(${program} PRIVATE testlib ${libs_${module}} Threads::Threads)
   target_compile_options(${program} PRIVATE ${test_code_options})
   add_test(NAME unit/${folder}/${name} COMMAND ${program})
-  set_tests_properties(unit/${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${time_max_s}
+  set_tests_properties(unit/${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 2
                        ENVIRONMENT "${environment}")
   # Every third point, others in each run, and fewer under sanitizers; tests/soak tries all.
   if(name MATCHES "^(crash_points|faults|takeover)_test$")
@@ -178,7 +179,7 @@ foreach(source ${unit_sources})
     set(second unit/${folder}/${name}_without_io_uring)
     add_test(NAME ${second} COMMAND without_io_uring $<TARGET_FILE:${program}>)
     get_test_property(unit/${folder}/${name} LABELS labels)
-    set_tests_properties(${second} PROPERTIES LABELS "${labels}" TIMEOUT ${time_max_s}
+    set_tests_properties(${second} PROPERTIES LABELS "${labels}" TIMEOUT ${time_max_s} PROCESSORS 2
                          ENVIRONMENT "${environment}")
     set_property(TEST ${second} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=9)
     if(NOT subject MATCHES "^(base_uring|cold_reader|cold_write|log_disk)$")
@@ -262,6 +263,7 @@ endif()
 add_test(NAME sim/sim_test COMMAND sim_test)
 set_tests_properties(sim/stories sim/sim_test PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 2
                      ENVIRONMENT "${environment}")
+set_property(TEST sim/stories PROPERTY PROCESSORS 4)
 set_property(TEST sim/sim_test APPEND PROPERTY LABELS long)
 
 add_test(NAME static/include_rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/include_rules)
@@ -281,7 +283,7 @@ set_tests_properties(static/settings_page PROPERTIES LABELS static TIMEOUT ${tim
 # What a stranger does with the libraries that this build installs.
 if(NOT TIERKV_SANITIZE)
   add_test(NAME install/libraries COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_test ${PROJECT_BINARY_DIR})
-  set_tests_properties(install/libraries PROPERTIES LABELS install TIMEOUT 1200 PROCESSORS 2)
+  set_tests_properties(install/libraries PROPERTIES LABELS install TIMEOUT 1200 PROCESSORS 3)
 endif()
 
 # Real clients of etcd and Consul, in their short form.
@@ -301,6 +303,21 @@ if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run $<TARGET_FILE:tierbench> $<TARGET_FILE:tierkvd>)
   set_tests_properties(browser/report PROPERTIES LABELS browser TIMEOUT ${time_max_s})
 endif()
+
+# A fresh tree knows no times. The longest tests start first, so that none runs alone at the end.
+get_directory_property(tests TESTS)
+set(cost 1000)
+foreach(test sim/stories unit/raft/transfer/transfer_test integration/watch_test integration/membership_test
+             integration/hosts_test integration/cluster_test sim/sim_test unit/tiers/faults_test
+             unit/tiers/engine_test unit/tiers/observer/cache_model_test install/libraries integration/vanish_test
+             integration/partition_test integration/forward_test integration/versions_test integration/lease_test
+             integration/etcd_rights_test unit/tiers/damage_test unit/tiers/reader/range_test
+             unit/tiers/warm/scrub_test)
+  if(test IN_LIST tests)
+    set_property(TEST ${test} PROPERTY COST ${cost})
+    math(EXPR cost "${cost} - 1")
+  endif()
+endforeach()
 
 if(TIERKV_FUZZ)
   add_custom_target(fuzzers)
