@@ -115,6 +115,9 @@ static void state_transfer_force(struct story *story, size_t node, const char *m
                    (put(story, leader, value),
                     cluster_status_number(cluster, i, "raft.first_log_index") > missed));
     }
+    /* A message waits a second for a connection. It would bring the node what it lacks. */
+    test_sleep_ms(1500);
+    put(story, leader, value);
     flag_add(cluster, node, "tls-peers", mode);
     load_resume(story->load);
     cluster_node_start(cluster, node);
