@@ -42,10 +42,11 @@ const char trace_reader_help[] =
     "  tierkv         output of tierkvd --access-trace\n"
     "  csv            any other CSV, with --columns\n"
     "It may be compressed with zstd, gzip or xz. The file - is standard input.\n"
-    "--columns gives key, size, op, time and ttl a number from 1 or a name of the header:\n"
+    "--columns gives key, size, op, time and ttl a number from 1, or a name of the\n"
+    "header:\n"
     "  --columns key=3,size=5,op=type,time=ts:ms,ttl=7\n"
-    "Only key is needed. Repeat it to join columns. Units are s, ms, us and ns; a time may also\n"
-    "be ISO 8601. If a guess is wrong, add header=yes|no or\n"
+    "Only key is needed. Repeat it to join columns. Units are s, ms, us and ns; a\n"
+    "time may also be ISO 8601. If a guess is wrong, add header=yes|no or\n"
     "separator=comma|semicolon|tab|bar|blank.\n";
 
 struct trace_reader {

@@ -40,7 +40,10 @@ static int plain_check_unusual(struct parser *parser)
 {
     const struct plain *plain = parser->state;
 
-    for (size_t i = 3; i < plain->fields.n; i++) {
+    /* After a size and one of r, w and d, further fields are no sign of another format. */
+    bool complete = plain->fields.n > 2 && text_trim(plain->fields.at[1]).length > 0 &&
+                    text_trim(plain->fields.at[2]).length == 1;
+    for (size_t i = 3; i < plain->fields.n && !complete; i++) {
         struct text extra = text_trim(plain->fields.at[i]);
         if (text_begins(extra, "#")) {
             break;
