@@ -46,7 +46,7 @@ static void odd_keys_are_keys(void **state)
     assert_reads("/a;v=1\n/b;v=2\n", "plain: A r, B r");
     assert_reads("1700000000 4096\n1700000001 4096\n1700000002 4096\n",
                  "plain: A r 4096, B r 4096, C r 4096");
-    assert_reads_with(NULL, "a 5 w more\n", "plain: A w 5");
+    assert_reads("a 5 w more\n", "plain: A w 5");
     assert_reads_with(OPTIONS("plain", NULL), "{\"a\":1} 5 w more\n", "plain: A w 5");
 }
 
