@@ -10,7 +10,7 @@
 /* Returns NULL if out of memory. */
 json_t *simulate_json(const struct study *study);
 
-/* An output_writer for a study. With several rounds it adds columns for the intervals. */
-int simulate_csv(const void *study, FILE *out);
+/* An output_writer; its context is a study. With several rounds it adds columns for the intervals. */
+int simulate_csv(const void *context, FILE *out);
 
 #endif

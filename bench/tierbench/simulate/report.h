@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-/* An output_writer for a study. */
-int simulate_table(const void *study, FILE *out);
+/* An output_writer; its context is a study. */
+int simulate_table(const void *context, FILE *out);
 
 /* Draws the miss ratio by capacity, one curve for each policy. Returns 0, or -1 after a message on
  * stderr. */
