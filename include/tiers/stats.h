@@ -1,0 +1,199 @@
+/* What an engine tells about itself: counters, predicted hit rates, and where its data lies.
+ * tiers/tiers.h includes this header. */
+#ifndef TIERS_STATS_H
+#define TIERS_STATS_H
+
+#include "tiers/tiers.h"
+
+#ifdef __cplusplus
+/* Some functions have the name of the struct that they fill in. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
+extern "C" {
+#endif
+
+#define TIERS_STATS(X)                                                                             \
+    X(hot_bytes, gauge, "Bytes of memory that the hot tier uses, overhead included")               \
+    X(hot_keys, gauge, "Records in the hot tier")                                                  \
+    X(dirty_bytes, gauge, "Bytes of applied writes that are not yet flushed")                      \
+    X(warm_used_bytes, gauge, "Bytes of used pages in the LMDB file")                              \
+    X(warm_free_bytes, gauge,                                                                      \
+      "Bytes of free pages in the LMDB file, which it reuses before it grows")                     \
+    X(warm_keys, gauge, "Keys in the warm index, including keys with a cold value")                \
+    X(cold_keys, gauge, "Keys whose value is in the cold tier")                                    \
+    X(cold_bytes, gauge, "Bytes of all cold segments")                                             \
+    X(cold_live_bytes, gauge, "Bytes of cold records that are still in use")                       \
+    X(cold_segments, gauge, "Cold segment files")                                                  \
+    X(io_uring, gauge, "1 if io_uring serves the cold tier, 0 if the system refuses io_uring")     \
+    X(hits_hot, counter, "Reads answered by the hot tier")                                         \
+    X(hits_warm, counter, "Reads answered by the warm tier")                                       \
+    X(hits_cold, counter, "Reads answered by the cold tier")                                       \
+    X(misses, counter, "Reads of absent keys")                                                     \
+    X(evictions, counter, "Clean records evicted from the hot tier")                               \
+    X(warm_reads_pooled, counter,                                                                  \
+      "Warm look-ups done by a reader thread, because their pages may not be in memory")           \
+    X(flushes, counter, "Flush transactions")                                                      \
+    X(flushed_keys, counter, "Keys written by flushes")                                            \
+    X(flushed_bytes, counter, "Bytes of keys and values written by flushes")                       \
+    X(demoted_keys, counter, "Values moved from warm to cold")                                     \
+    X(demoted_bytes, counter, "Bytes of values moved from warm to cold")                           \
+    X(promoted_warm_keys, counter, "Values moved from cold to warm")                               \
+    X(promoted_hot_keys, counter, "Records that reads added to the hot tier")                      \
+    X(promoted_warm_bytes, counter, "Bytes of values moved from cold to warm")                     \
+    X(promotions_refused, counter,                                                                 \
+      "Values kept in the cold tier: the disk time for moves was used up, or the index fills the " \
+      "warm tier")                                                                                 \
+    X(promotion_eased, counter,                                                                    \
+      "Times that the heat needed to move from cold to warm was lowered")                          \
+    X(promotion_tightened, counter,                                                                \
+      "Times that the heat needed to move from cold to warm was raised")                           \
+    X(admission_eased, counter,                                                                    \
+      "Times that the heat needed to enter the full hot tier was lowered")                         \
+    X(admission_tightened, counter,                                                                \
+      "Times that the heat needed to enter the full hot tier was raised")                          \
+    X(windows_few_reads, counter, "Windows of one second with too few reads for a decision")       \
+    X(windows_cold_share_high, counter, "Windows in which too many reads reached the cold tier")   \
+    X(windows_cold_share_low, counter, "Windows in which few reads reached the cold tier")         \
+    X(windows_cold_share_held, counter,                                                            \
+      "Windows in which the share of cold reads was near its target")                              \
+    X(windows_warm_hotter, counter,                                                                \
+      "Windows in which too many reads reached the cold tier, but the warm tier had no colder "    \
+      "values")                                                                                    \
+    X(windows_hot_calm, counter, "Windows in which few records of the hot tier were replaced")     \
+    X(windows_hot_steady, counter,                                                                 \
+      "Windows in which a moderate part of the hot tier was replaced")                             \
+    X(windows_hot_crowded, counter, "Windows in which a large part of the hot tier was replaced")  \
+    X(compacted_segments, counter, "Segments rewritten and deleted")                               \
+    X(compacted_bytes, counter, "Bytes of live records rewritten by compaction")                   \
+    X(cold_written_bytes, counter, "Bytes of records appended to cold segments")                   \
+    X(cold_dictionaries, counter, "Compression dictionaries trained from small values")            \
+    X(scrubbed_segments, counter, "Cold segments that the scrubber found intact")                  \
+    X(scrubbed_bytes, counter, "Bytes of cold segments read by the scrubber")                      \
+    X(scrub_damages, counter, "Cold segments in which the scrubber found damage")                  \
+    X(warm_scrubs, counter, "Times that the scrubber found the whole LMDB file intact")            \
+    X(warm_scrubbed_bytes, counter, "Bytes of the LMDB file read by the scrubber")                 \
+    X(policy_switches, counter, "Switches of the hot tier's eviction policy")                      \
+    X(samples, counter, "Sampled accesses that were replayed to predict hit rates")                \
+    X(samples_dropped, counter, "Sampled accesses that were lost because they came too fast")      \
+    X(checksum_errors, counter, "Records that failed their checksum")
+
+struct tiers_stats {
+#define TIERS_MEMBER_(name, kind, help) uint64_t name;
+    TIERS_STATS(TIERS_MEMBER_)
+#undef TIERS_MEMBER_
+};
+
+/* Any thread. The figures are taken one after the other while the engine works, not at one
+ * moment. */
+void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats);
+
+/* Bytes that `tier` occupies on its disk but will use again or give back. To judge whether a disk
+ * has room for more writes, add them to its free space. Any thread; does not access a disk.
+ *
+ *   warm   free pages of the LMDB file, which does not shrink when keys are deleted
+ *   cold   deleted segments that are still being read, or not yet given back
+ *   hot    0 */
+uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier);
+
+/* Predicted hit rates of the hot tier, for other sizes and other eviction policies. The engine
+ * replays the accesses of a sample of the keys against small simulated caches. Old accesses fade,
+ * so that the prediction follows the load of the last minute or so. */
+
+#define TIERS_CURVE_POINTS       8
+#define TIERS_CURVE_POLICIES_MAX 16
+
+struct tiers_curve_point {
+    uint64_t hot_bytes;
+    double sample_rate; /* Share of the keys that is sampled for this size */
+    double reads; /* Reads behind the prediction, old ones counting less; 0: nothing is known yet */
+};
+
+struct tiers_curve_policy {
+    const char *name; /* A constant string */
+    double hit_rate[TIERS_CURVE_POINTS];
+};
+
+struct tiers_curve {
+    struct tiers_curve_point points[TIERS_CURVE_POINTS]; /* By ascending hot_bytes */
+    size_t point_now; /* The point for the engine's own hot_bytes */
+    size_t n_policies;
+    struct tiers_curve_policy policies[TIERS_CURVE_POLICIES_MAX];
+    uint64_t keys_tracked;    /* In all simulated caches together */
+    uint64_t samples;         /* Accesses replayed so far */
+    uint64_t samples_dropped; /* Accesses lost because they came too fast */
+};
+
+/* Any thread. Reads of absent keys do not count. */
+void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve);
+
+/* Where the data lies, which tiers answer the reads, and what the engine last decided about it.
+ * "Heat" is an estimate of how often a key was used recently, from 0 to 15. Large values count as
+ * less hot, because moving them costs more. */
+
+#define TIERS_PLACEMENT_WINDOWS 3
+
+struct tiers_placement_tier {
+    uint64_t bytes;
+    uint64_t budget_bytes; /* 0: limited by the disk only */
+    /* With their value in this tier. Once flushed, keys in hot count in a lower tier too */
+    uint64_t keys;
+};
+
+struct tiers_placement_hits {
+    uint64_t span_ms; /* Length of the time in which these reads came */
+    uint64_t hot;
+    uint64_t warm;
+    uint64_t cold;
+    uint64_t absent; /* Reads of absent keys */
+};
+
+struct tiers_placement_policy {
+    const char *name; /* The policy in use. All strings here are constants */
+    bool automatic;
+    const char *reason; /* Why it is in use, by the last decision */
+    const char *best;   /* The policy with the best prediction at that time */
+    double gain; /* How much higher the hit rate of `best` was predicted to be, from 0 to 1 */
+    uint64_t in_use_ms; /* Since opening or the last switch */
+    uint64_t switches;
+};
+
+/* The last decision about which keys may move up. The engine decides once a second. */
+struct tiers_placement_control {
+    uint32_t cold_read_permille_max; /* The target, from tiers_options */
+    const char *reason;              /* Reason for promote_heat_min; a constant string */
+    const char *admit_reason;        /* Reason for admit_heat_min; a constant string */
+    uint64_t changed_ms;             /* Time since either threshold changed */
+    unsigned admit_heat_min;         /* Heat that a key needs to enter a full hot tier */
+    uint64_t promote_us_max; /* Disk time that moves from cold to warm may take in a second */
+};
+
+struct tiers_placement {
+    struct tiers_placement_tier hot;
+    struct tiers_placement_tier warm;
+    struct tiers_placement_tier cold;
+    struct tiers_placement_hits total; /* Since opening */
+    /* The last 10 seconds, minute and five minutes; less if the engine was opened later. */
+    struct tiers_placement_hits windows[TIERS_PLACEMENT_WINDOWS];
+    struct tiers_placement_policy policy;
+    struct tiers_placement_control control;
+    unsigned promote_heat_min; /* Heat that a cold value needs to return to the warm tier */
+    /* Heat up to which values leave the warm tier while it exceeds its target */
+    unsigned demote_heat_max;
+    bool demoting;     /* Values are leaving the warm tier because it exceeds its target */
+    bool hot_has_room; /* The hot tier still accepts keys that were read only once */
+};
+
+/* Any thread. */
+void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement);
+
+/* The most memory that this process can ever have. *ret_container_bytes is the limit of its control
+ * groups, or UINT64_MAX if they set none. *ret_machine_bytes is the memory of the machine. Any
+ * thread; needs no engine. */
+void tiers_memory_limits(uint64_t *ret_container_bytes, uint64_t *ret_machine_bytes);
+
+#ifdef __cplusplus
+}
+#pragma GCC diagnostic pop
+#endif
+
+#endif
