@@ -34,7 +34,7 @@ static uint64_t read_all(const char *path, const struct trace_reader_options *op
             assert(record->op == 'r' || record->op == 'w' || record->op == 'd');
             assert(record->sized || record->size == 1);
             digest =
-                digest * 31 + record->key_hash + record->time_us + record->size + record->ttl_s;
+                digest * 31 + record->key_hash + record->time_us + record->size + record->ttl_us;
         }
     }
     assert(n >= 0 || strncmp(error_text, path, strlen(path)) == 0);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -28,6 +29,36 @@ int output_check(const char *path)
         return -1;
     }
     close(fd);
+    return 0;
+}
+
+/* Devices and pipes take any number of reports. */
+static bool same_file(const char *a, const char *b, bool a_is_read)
+{
+    struct stat of_a, of_b;
+
+    if (a == NULL || b == NULL || a[0] == '\0' || b[0] == '\0') {
+        return false;
+    }
+    if ((a_is_read && strcmp(a, "-") == 0 ? fstat(STDIN_FILENO, &of_a) : stat(a, &of_a)) != 0) {
+        return !a_is_read && strcmp(a, b) == 0;
+    }
+    return S_ISREG(of_a.st_mode) && stat(b, &of_b) == 0 && of_a.st_dev == of_b.st_dev &&
+           of_a.st_ino == of_b.st_ino;
+}
+
+int output_check_apart(const char *const *paths, size_t n_inputs, size_t n)
+{
+    for (size_t written = n_inputs; written < n; written++) {
+        for (size_t i = 0; i < written; i++) {
+            if (same_file(paths[i], paths[written], i < n_inputs)) {
+                fprintf(stderr, "tierbench: %s: %s\n", paths[written],
+                        i < n_inputs ? "the report would overwrite the input"
+                                     : "two reports would go to this file");
+                return -1;
+            }
+        }
+    }
     return 0;
 }
 

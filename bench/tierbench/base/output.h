@@ -9,6 +9,10 @@
  * after a message on stderr. */
 int output_check(const char *path);
 
+/* Checks that no report would replace an input or another report. The first `n_inputs` of the `n`
+ * paths are read. Paths may be NULL or empty. Returns 0, or -1 after a message on stderr. */
+int output_check_apart(const char *const *paths, size_t n_inputs, size_t n);
+
 /* Returns 0, or -1 with errno. */
 typedef int output_writer(const void *context, FILE *out);
 

@@ -190,7 +190,10 @@ int compare_main(int argc, char **argv)
     if (parsed != 0) {
         return parsed > 0 ? 0 : 2;
     }
-    bool done = (options.report[0] == '\0' || page_check(options.report) == 0) &&
+    const char *const paths[] = {options.files[0], options.files[1], options.output,
+                                 options.report};
+    bool done = output_check_apart(paths, 2, 4) == 0 &&
+                (options.report[0] == '\0' || page_check(options.report) == 0) &&
                 compare_side_open(&a, options.files[0]) == 0 &&
                 compare_side_open(&b, options.files[1]) == 0 &&
                 compare_sides(&options, &a, &b) == 0;

@@ -15,6 +15,10 @@ struct condition {
 };
 
 static const struct condition settings[] = {
+    {"ignored", "setting --ignore"},
+    {"warmup_requests", "warm-up"},
+    {"keys", "number of keys"},
+    {"unique_bytes", "size of the data"},
     {"accesses", "number of accesses"},
     {"sample_share", "sampled share of the keys"},
     {"threads", "number of threads"},

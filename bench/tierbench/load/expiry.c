@@ -4,17 +4,16 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define US_PER_SECOND UINT64_C(1000000)
-
 /* `ends_us` is by key; 0 if the key does not expire. Returns the request's new operation. */
 static char expire_request(const struct trace_view *view, size_t i, uint64_t *ends_us)
 {
     uint64_t *end_us = &ends_us[view->numbers[i]];
-    uint64_t named_us =
-        view->ttls_s[i] > 0 ? view->times_us[i] + view->ttls_s[i] * US_PER_SECOND : 0;
+    uint64_t ttl_us = view->ttls_us[i];
 
-    if (view->ops[i] != 'r') {
-        *end_us = view->ops[i] == 'w' ? named_us : 0;
+    if (view->ops[i] == 'w' && ttl_us == TRACE_TTL_KEPT) {
+        *end_us = *end_us > view->times_us[i] ? *end_us : 0;
+    } else if (view->ops[i] != 'r') {
+        *end_us = view->ops[i] == 'w' && ttl_us > 0 ? view->times_us[i] + ttl_us : 0;
     } else if (*end_us != 0 && *end_us <= view->times_us[i]) {
         *end_us = 0;
         return 'd';

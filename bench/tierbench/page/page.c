@@ -12,6 +12,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -39,6 +40,23 @@ static int refuse(const char *path, const char *why)
     return -1;
 }
 
+/* `--report trace.zst` is a page's name that was forgotten, not a wish to lose the trace. */
+static bool is_other_data(const char *path, const struct stat *status)
+{
+    const char *dot = strrchr(path, '.');
+
+    if (!S_ISREG(status->st_mode) || status->st_size == 0 ||
+        (dot != NULL && strncasecmp(dot, ".htm", strlen(".htm")) == 0)) {
+        return false;
+    }
+    FILE *file = fopen(path, "re");
+    int first = file != NULL ? fgetc(file) : '<';
+    if (file != NULL) {
+        (void)fclose(file); /* It was only read */
+    }
+    return first != '<';
+}
+
 int page_check(const char *path)
 {
     struct stat status;
@@ -47,6 +65,9 @@ int page_check(const char *path)
     if (stat(path, &status) == 0) {
         if (S_ISDIR(status.st_mode)) {
             return refuse(path, strerror(EISDIR));
+        }
+        if (is_other_data(path, &status)) {
+            return refuse(path, "this file is no HTML page; --report would overwrite it");
         }
         return access(path, W_OK) == 0 ? 0 : refuse(path, strerror(errno));
     }

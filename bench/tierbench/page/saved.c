@@ -2,6 +2,7 @@
 #include "tierbench/page/page.h"
 
 #include "tierbench/base/options.h"
+#include "tierbench/base/output.h"
 
 #include <errno.h>
 #include <stdbool.h>
@@ -75,14 +76,6 @@ static json_t *load(const char *path)
     return results;
 }
 
-static bool same_file(const char *a, const char *b)
-{
-    struct stat first, second;
-
-    return stat(a, &first) == 0 && stat(b, &second) == 0 && S_ISREG(first.st_mode) &&
-           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
-}
-
 int page_main(int argc, char **argv)
 {
     struct saved_options options;
@@ -96,8 +89,7 @@ int page_main(int argc, char **argv)
         fputs(table.usage, stderr);
         return 2;
     }
-    if (same_file(path, options.report)) {
-        options_refuse("report", options.report, "the page would overwrite the results");
+    if (output_check_apart((const char *const[]){path, options.report}, 1, 2) != 0) {
         return 2;
     }
     json_t *results = load(path);

@@ -167,7 +167,8 @@ static struct policy_node *guard_victim(struct policy *policy)
     enum held_state state = held_find(&policy->held, node);
     if (state == HELD_ABSENT) {
         watch_fail(&guard->victim, "returned a node that this instance does not hold: one that was "
-                                   "removed, one of another instance, or no entry at all");
+                                   "removed, one of another instance, or no entry at all. Does the "
+                                   "policy keep its state in global variables?");
     }
     check_sealed(&guard->victim, state);
     check_listed(&guard->victim, node);

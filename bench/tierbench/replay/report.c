@@ -158,7 +158,9 @@ static int write_table(const void *context, FILE *out)
 
 int replay_report_check(const struct replay_options *options)
 {
-    if (output_check(options->output) != 0) {
+    const char *const paths[] = {options->source.trace, options->output, options->report};
+
+    if (output_check_apart(paths, 1, 3) != 0 || output_check(options->output) != 0) {
         return -1;
     }
     return options->report[0] != '\0' ? page_check(options->report) : 0;

@@ -83,7 +83,7 @@ static int sample_requests(struct source *source, uint64_t seed, struct trace *r
 static double hit_rate_of_second_half(const struct trace *trace,
                                       const struct simulation_result *result)
 {
-    size_t parts = simulation_parts(trace);
+    size_t parts = simulation_parts(trace, 0);
     uint64_t accesses = 0, misses = 0;
 
     for (size_t i = parts / 2; i < parts; i++) {

@@ -209,8 +209,11 @@ static int write_table(const void *context, FILE *out)
 int run_report_check(const struct run_options *options)
 {
     const char *const paths[] = {options->output, options->series, options->plot};
+    const char *const all[] = {options->source.trace, options->output, options->series,
+                               options->plot, options->report};
 
-    if (options->plot[0] != '\0' && plot_check(options->plot) != 0) {
+    if (output_check_apart(all, 1, sizeof(all) / sizeof(all[0])) != 0 ||
+        (options->plot[0] != '\0' && plot_check(options->plot) != 0)) {
         return -1;
     }
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {

@@ -58,7 +58,7 @@ static json_t *json_of_parts(const struct study *study, const struct study_cell 
 {
     json_t *ratios = json_array();
 
-    for (size_t i = 0; i < simulation_parts(&study->trace); i++) {
+    for (size_t i = 0; i < study->n_parts; i++) {
         const struct simulation_part *part = &cell->sum.parts[i];
         ratios = append(ratios, part->accesses > 0
                                     ? json_real((double)part->misses / (double)part->accesses)
@@ -104,12 +104,14 @@ static json_t *json_of_cells(const struct study *study)
 }
 
 /* Whether the trace's clock is fine enough to give each part an end of its own. */
-static bool parts_are_timed(const struct trace *trace)
+static bool parts_are_timed(const struct study *study)
 {
+    const struct trace *trace = &study->trace;
     uint64_t before_us = 0;
 
-    for (size_t i = 0; i < simulation_parts(trace); i++) {
-        uint64_t end_us = trace_time_near_us(trace, simulation_part_end(trace, i) - 1);
+    for (size_t i = 0; i < study->n_parts; i++) {
+        uint64_t end_us =
+            trace_time_near_us(trace, simulation_part_end(trace, study->warmup, i) - 1);
         if (end_us <= before_us) {
             return false;
         }
@@ -118,12 +120,13 @@ static bool parts_are_timed(const struct trace *trace)
     return true;
 }
 
-static json_t *json_of_part_ends(const struct trace *trace, bool timed)
+static json_t *json_of_part_ends(const struct study *study, bool timed)
 {
+    const struct trace *trace = &study->trace;
     json_t *ends = json_array();
 
-    for (size_t i = 0; i < simulation_parts(trace); i++) {
-        uint64_t end = simulation_part_end(trace, i);
+    for (size_t i = 0; i < study->n_parts; i++) {
+        uint64_t end = simulation_part_end(trace, study->warmup, i);
         ends = append(ends,
                       timed ? json_real((double)trace_time_near_us(trace, end - 1) / US_PER_SECOND)
                             : json_integer((json_int_t)end));
@@ -131,18 +134,27 @@ static json_t *json_of_part_ends(const struct trace *trace, bool timed)
     return ends;
 }
 
+static const char *ignored_text(const struct study *study)
+{
+    static const char *const texts[] = {
+        "none", "deletes",     "resizes",     "deletes,resizes",
+        "ttl",  "deletes,ttl", "resizes,ttl", "deletes,resizes,ttl"};
+
+    return texts[study->ignores];
+}
+
 json_t *simulate_json(const struct study *study)
 {
     const struct simulate_options *options = study->options;
     const struct trace *trace = &study->trace;
-    bool timed = parts_are_timed(trace), seeded = options->trace == NULL || options->rounds > 1;
+    bool timed = parts_are_timed(study), seeded = options->trace == NULL || options->rounds > 1;
     json_t *findings = simulate_findings(study), *warnings = simulate_warnings(study);
 
     (void)json_array_extend(findings, warnings); /* Without memory, the next call fails too */
     json_decref(warnings);
     /* clang-format off */
     return json_pack("{s:o, s:s, s:I, s:I, s:I, s:o, s:s, s:I, s:I, s:I, s:I, s:o, s:f, s:o, s:s,"
-                     " s:o, s:o, s:o}",
+                     " s:I, s:s, s:o, s:o, s:o}",
         "trace", results_text(study->name),
         "unit", study->unit,
         "accesses", (json_int_t)trace->n_accesses,
@@ -157,8 +169,10 @@ json_t *simulate_json(const struct study *study)
         "seconds", trace->traits.times ? json_real((double)trace->duration_us / US_PER_SECOND)
                                        : json_null(),
         "sample_share", trace->traits.sample_share,
-        "parts", json_of_part_ends(trace, timed),
+        "parts", json_of_part_ends(study, timed),
         "parts_unit", timed ? "seconds" : "requests",
+        "warmup_requests", (json_int_t)study->warmup,
+        "ignored", ignored_text(study),
         "findings", findings,
         "notes", simulate_notes(study),
         "about", results_about("simulate", study->seeds, seeded ? options->rounds : 0));

@@ -10,9 +10,10 @@
 #include <math.h>
 #include <string.h>
 
-#define NAMES_BYTES     1024
-#define CAPACITY_BYTES  96
-#define CAPACITIES_TOLD 5 /* The first, the last, and some between them */
+#define NAMES_BYTES           1024
+#define REFUSALS_TOLD_DIVISOR 10
+#define CAPACITY_BYTES        96
+#define CAPACITIES_TOLD       5 /* The first, the last, and some between them */
 
 /* A list of names for a sentence. */
 struct names {
@@ -197,7 +198,7 @@ static void tell_overall(const struct study *study, json_t *findings)
         for (size_t c = 0; c < study->n_capacities; c++) {
             const struct simulation_result *own = &study_cell(study, c, p)->sum;
             uint64_t more = own->misses - study_cell(study, c, best_at(study, c))->sum.misses;
-            double gap = (double)more / (double)own->accesses;
+            double gap = more > 0 ? (double)more / (double)own->accesses : 0;
             behind = gap > behind ? gap : behind;
         }
         if (behind < nearest) {
@@ -219,6 +220,28 @@ static void tell_overall(const struct study *study, json_t *findings)
     }
 }
 
+static void tell_refusals(const struct study *study, json_t *findings)
+{
+    struct names names = {0};
+
+    for (size_t p = 0; p < study->options->n_policies; p++) {
+        bool matters = false;
+        for (size_t c = 0; c < study->n_capacities; c++) {
+            const struct simulation_result *sum = &study_cell(study, c, p)->sum;
+            matters |= sum->refused > sum->misses / REFUSALS_TOLD_DIVISOR;
+        }
+        if (matters) {
+            names.each[names.n++] = study->options->policies[p].name;
+        }
+    }
+    if (names.n > 0) {
+        results_say(findings,
+                    "At some capacity, %s did not admit objects that are large for it. This "
+                    "concerns more than a tenth of the misses there.",
+                    names_text(&names));
+    }
+}
+
 json_t *simulate_findings(const struct study *study)
 {
     json_t *findings = json_array();
@@ -230,13 +253,14 @@ json_t *simulate_findings(const struct study *study)
     for (size_t i = 0; i < n; i++) {
         tell_capacity(study, n > 1 ? i * (study->n_capacities - 1) / (n - 1) : 0, findings);
     }
+    tell_refusals(study, findings);
     return findings;
 }
 
 static void tell_method(const struct study *study, json_t *notes)
 {
     const struct simulate_options *options = study->options;
-    size_t parts = simulation_parts(&study->trace);
+    size_t parts = study->n_parts;
 
     if (judged_by_rounds(study)) {
         results_say(notes,
@@ -301,6 +325,9 @@ json_t *simulate_notes(const struct study *study)
     json_t *notes = json_array();
 
     tell_method(study, notes);
+    if (study->warmup > 0) {
+        results_say(notes, "The first %" PRIu64 " requests only filled the cache.", study->warmup);
+    }
     tell_trace(study, notes);
     for (size_t p = 0; p < study->options->n_policies; p++) {
         if (!competes(study, p)) {
@@ -312,6 +339,7 @@ json_t *simulate_notes(const struct study *study)
 
 json_t *simulate_warnings(const struct study *study)
 {
+    const struct trace *trace = &study->trace;
     json_t *warnings = json_array();
 
     for (size_t c = 0; c < study->n_capacities; c++) {
@@ -321,6 +349,20 @@ json_t *simulate_warnings(const struct study *study)
             results_say(warnings, "The capacity of %s is larger than the trace: all keys fit.",
                         capacity);
         }
+    }
+    if (trace->n_clock_resets > 0) {
+        results_say(warnings,
+                    "The trace's clock steps back in %" PRIu64 " place%s, and time goes on from "
+                    "there. Joined files or a wrong timestamp cause this.",
+                    trace->n_clock_resets, trace->n_clock_resets > 1 ? "s" : "");
+    }
+    if (trace->traits.unused_columns[0] != '\0') {
+        results_say(warnings, "These columns are not used: %s. --columns can name them.",
+                    trace->traits.unused_columns);
+    }
+    if (!study->options->ignores_given && (study->ignores & SIMULATE_DELETES) != 0 &&
+        trace->n_accesses < trace->n_requests && study->options->format == SIMULATE_CSV) {
+        results_say(warnings, "Deletes in a plain trace are skipped; --ignore none applies them.");
     }
     return warnings;
 }

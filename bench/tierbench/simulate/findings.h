@@ -14,7 +14,7 @@ json_t *simulate_findings(const struct study *study);
 /* What the trace has, what was left out, and what the intervals mean. */
 json_t *simulate_notes(const struct study *study);
 
-/* Names each capacity that holds the whole trace, where a comparison says little. */
+/* What the user may not have meant: a capacity above the trace, odd times, unused columns. */
 json_t *simulate_warnings(const struct study *study);
 
 #endif

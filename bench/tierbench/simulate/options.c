@@ -37,6 +37,7 @@ static void print_help(void)
          "                     [" CAPACITIES_DEFAULT "]\n"
          "  --by UNIT          What the cache size counts: objects or bytes.\n"
          "                     [bytes if a size has a unit, else objects]\n"
+         "  --warmup N         Requests that only fill the cache: 5000, or 10%. [0]\n"
          "  --rounds N         Repeats with N seeds, and gives 95 % intervals. A seed\n"
          "                     changes a generated trace, or the hashes of a file. [1]\n"
          "  --ignore LIST      What to leave out of the trace: deletes, resizes (a key\n"
@@ -184,6 +185,21 @@ static int set_count(const char *option, const char *text, size_t most, size_t *
     return 0;
 }
 
+static int set_warmup(struct simulate_options *options, const char *text)
+{
+    char *end = NULL;
+    double value = strtod(text, &end);
+    bool percent = strcmp(end, "%") == 0;
+
+    if (end == text || !(value >= 0 && value < (percent ? 100 : 0x1p62)) ||
+        (!percent && (*end != '\0' || value != floor(value)))) {
+        return options_refuse("warmup", text, "not a number of requests, or a share such as 10%");
+    }
+    options->warmup_requests = percent ? 0 : (uint64_t)value;
+    options->warmup_share = percent ? value / 100 : 0;
+    return 0;
+}
+
 static int set_option(struct simulate_options *options, int flag, const char *text)
 {
     static const char *const units[] = {"objects", "bytes", NULL};
@@ -196,7 +212,10 @@ static int set_option(struct simulate_options *options, int flag, const char *te
         return each_part(options, text, add_policy_named);
     case 'y':
         return each_part(options, text, add_policy_named);
+    case 'w':
+        return set_warmup(options, text);
     case 'c':
+        options->capacities_given = true;
         return each_part(options, text, add_capacity);
     case 'b':
         chosen = options_choose("by", text, units);
@@ -267,6 +286,7 @@ int simulate_options_parse(struct simulate_options *options, int argc, char **ar
         {"policy", required_argument, NULL, 'y'},
         {"capacities", required_argument, NULL, 'c'},
         {"by", required_argument, NULL, 'b'},
+        {"warmup", required_argument, NULL, 'w'},
         {"rounds", required_argument, NULL, 'n'},
         {"ignore", required_argument, NULL, 'i'},
         {"columns", required_argument, NULL, 'C'},

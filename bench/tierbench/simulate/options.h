@@ -38,6 +38,9 @@ struct simulate_options {
     bool policies_chosen; /* Else all built-in ones run */
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
+    bool capacities_given;
+    uint64_t warmup_requests; /* At most one of these two is not 0 */
+    double warmup_share;
     bool by_bytes;
     bool unit_given;    /* By --by */
     bool ignores_given; /* Else the format of the trace decides */

@@ -3,6 +3,7 @@
 
 #include "tierbench/base/output.h"
 #include "tierbench/base/plot.h"
+#include "tierbench/base/text.h"
 #include "tierbench/page/page.h"
 #include "tierbench/simulate/export.h"
 #include "tierbench/simulate/findings.h"
@@ -10,7 +11,9 @@
 
 static int check_files(const struct simulate_options *options)
 {
-    if (output_check(options->output) != 0 ||
+    const char *const paths[] = {options->trace, options->output, options->report, options->plot};
+
+    if (output_check_apart(paths, 1, 4) != 0 || output_check(options->output) != 0 ||
         (options->report != NULL && page_check(options->report) != 0)) {
         return -1;
     }
@@ -22,7 +25,10 @@ static void warn(const struct study *study)
     json_t *warnings = simulate_warnings(study);
 
     for (size_t i = 0; i < json_array_size(warnings); i++) {
-        fprintf(stderr, "tierbench: %s\n", json_string_value(json_array_get(warnings, i)));
+        char text[512];
+        text_format(text, sizeof(text), "%s", json_string_value(json_array_get(warnings, i)));
+        text_make_printable(text);
+        fprintf(stderr, "tierbench: %s\n", text);
     }
     json_decref(warnings);
 }

@@ -11,7 +11,6 @@
 #define LOOK_AHEAD        16
 #define ENTRIES_NEAR      16384 /* As many stay in the caches of one core */
 #define PART_REQUESTS_MIN 500
-#define US_PER_SECOND     UINT64_C(1000000)
 #define NEVER             UINT64_MAX
 
 struct cache {
@@ -36,6 +35,7 @@ static int admit_key(struct cache *cache, uint64_t hash, uint32_t size, uint64_t
 
     if (size > cache->settings.capacity ||
         (type->admits != NULL && !type->admits(cache->policy, size))) {
+        cache->result.refused += size <= cache->settings.capacity;
         return 0;
     }
     if (type->prepare != NULL) {
@@ -58,12 +58,13 @@ static int admit_key(struct cache *cache, uint64_t hash, uint32_t size, uint64_t
     return 0;
 }
 
-static uint64_t expiry_of(const struct trace_view *view, size_t i)
+/* Returns the end of an entry after request `i`. `before_us` is its end so far. */
+static uint64_t expiry_of(const struct trace_view *view, size_t i, uint64_t before_us)
 {
-    if (view->ttls_s == NULL || view->ttls_s[i] == 0) {
+    if (view->ttls_us == NULL || view->ttls_us[i] == 0) {
         return NEVER;
     }
-    return view->times_us[i] + view->ttls_s[i] * US_PER_SECOND;
+    return view->ttls_us[i] == TRACE_TTL_KEPT ? before_us : view->times_us[i] + view->ttls_us[i];
 }
 
 /* Replays request `i` of the view, a read or a write. `number` is its key's entry, if any. */
@@ -75,7 +76,7 @@ static int replay_access(struct cache *cache, const struct trace_view *view, siz
 
     cache->result.accesses++;
     cache->result.bytes += view->sizes[i];
-    if (number != ENTRIES_NONE && view->ttls_s != NULL &&
+    if (number != ENTRIES_NONE && view->ttls_us != NULL &&
         *entries_expires_us(entries, number) <= view->times_us[i]) {
         cache->result.expired++;
         remove_entry(cache, entries_node(entries, number), false);
@@ -84,15 +85,19 @@ static int replay_access(struct cache *cache, const struct trace_view *view, siz
     if (number == ENTRIES_NONE) {
         cache->result.misses++;
         cache->result.missed_bytes += view->sizes[i];
-        return admit_key(cache, view->hashes[i], size, expiry_of(view, i));
+        return admit_key(cache, view->hashes[i], size, expiry_of(view, i, NEVER));
     }
     struct policy_node *node = entries_node(entries, number);
-    if (node->size != size && view->ops[i] == 'w') {
-        remove_entry(cache, node, false);
-        return admit_key(cache, view->hashes[i], size, expiry_of(view, i));
-    }
-    if (view->ttls_s != NULL && view->ops[i] == 'w') {
-        *entries_expires_us(entries, number) = expiry_of(view, i);
+    if (view->ops[i] == 'w') {
+        uint64_t end_us = NEVER;
+        if (view->ttls_us != NULL) {
+            end_us = expiry_of(view, i, *entries_expires_us(entries, number));
+            *entries_expires_us(entries, number) = end_us;
+        }
+        if (node->size != size) {
+            remove_entry(cache, node, false);
+            return admit_key(cache, view->hashes[i], size, end_us);
+        }
     }
     cache->settings.policy->hit(cache->policy, node);
     return 0;
@@ -159,16 +164,16 @@ static int replay_part(struct cache *cache, uint64_t from, uint64_t to)
     return 0;
 }
 
-size_t simulation_parts(const struct trace *trace)
+size_t simulation_parts(const struct trace *trace, uint64_t warmup)
 {
-    uint64_t n = trace->n_requests / PART_REQUESTS_MIN;
+    uint64_t n = (trace->n_requests - warmup) / PART_REQUESTS_MIN;
 
     return n < 1 ? 1 : n < SIMULATION_PARTS_MAX ? (size_t)n : SIMULATION_PARTS_MAX;
 }
 
-uint64_t simulation_part_end(const struct trace *trace, size_t i)
+uint64_t simulation_part_end(const struct trace *trace, uint64_t warmup, size_t i)
 {
-    return trace->n_requests * (i + 1) / simulation_parts(trace);
+    return warmup + (trace->n_requests - warmup) * (i + 1) / simulation_parts(trace, warmup);
 }
 
 static uint64_t entries_expected(const struct simulation *simulation)
@@ -198,10 +203,16 @@ int simulation_run(const struct simulation *simulation, struct simulation_result
         error = cache->policy != NULL ? 0 : -ENOMEM;
     }
     struct simulation_result *result = &cache->result;
-    for (size_t i = 0; i < simulation_parts(trace) && error == 0; i++) {
+    uint64_t warmup = simulation->warmup_requests, from = warmup;
+    if (error == 0) {
+        error = replay_part(cache, 0, warmup);
+        *result = (struct simulation_result){0};
+    }
+    for (size_t i = 0; i < simulation_parts(trace, warmup) && error == 0; i++) {
         struct simulation_part before = {result->accesses, result->misses};
-        error = replay_part(cache, i > 0 ? simulation_part_end(trace, i - 1) : 0,
-                            simulation_part_end(trace, i));
+        uint64_t to = simulation_part_end(trace, warmup, i);
+        error = replay_part(cache, from, to);
+        from = to;
         result->parts[i].accesses = result->accesses - before.accesses;
         result->parts[i].misses = result->misses - before.misses;
     }

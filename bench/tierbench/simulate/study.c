@@ -52,8 +52,10 @@ static void add_capacity(struct study *study, const struct simulate_capacity *as
         capacity.simulated = (uint64_t)llround((double)asked->absolute * sample);
     }
     if (capacity.simulated == 0 && asked->share > 0) {
-        fprintf(stderr, "tierbench: skipped capacity %g%%: it is less than one of %" PRIu64 "\n",
-                asked->share * 100, all);
+        fprintf(stderr,
+                "tierbench: skipped capacity %g%%: it is less than one of the trace's %" PRIu64
+                " %s\n",
+                asked->share * 100, all, study->options->by_bytes ? "bytes" : "keys");
         return;
     }
     if (capacity.simulated == 0) {
@@ -65,6 +67,37 @@ static void add_capacity(struct study *study, const struct simulate_capacity *as
     }
     capacity.share = all > 0 ? (double)capacity.simulated / (double)all : 0;
     study->capacities[study->n_capacities++] = capacity;
+}
+
+static int choose_capacities(struct study *study)
+{
+    const struct simulate_options *options = study->options;
+
+    for (size_t i = 0; i < options->n_capacities; i++) {
+        add_capacity(study, &options->capacities[i]);
+    }
+    if (study->n_capacities == 0 && !options->capacities_given) {
+        add_capacity(study, &(struct simulate_capacity){.absolute = 0, .share = 1});
+    }
+    if (study->n_capacities == 0) {
+        fprintf(stderr, "tierbench: no capacity is left to simulate; give larger --capacities\n");
+        return -1;
+    }
+    return 0;
+}
+
+static int choose_warmup(struct study *study)
+{
+    uint64_t all = study->trace.n_requests;
+
+    study->warmup =
+        study->options->warmup_requests + (uint64_t)(study->options->warmup_share * (double)all);
+    if (study->warmup >= all) {
+        fprintf(stderr, "tierbench: --warmup takes all %" PRIu64 " requests of the trace\n", all);
+        return -1;
+    }
+    study->n_parts = simulation_parts(&study->trace, study->warmup);
+    return 0;
 }
 
 static double ratio_of(uint64_t part, uint64_t all)
@@ -81,6 +114,7 @@ static void add_result(struct study_cell *cell, size_t round,
     cell->sum.misses += result->misses;
     cell->sum.bytes += result->bytes;
     cell->sum.missed_bytes += result->missed_bytes;
+    cell->sum.refused += result->refused;
     cell->sum.expired += result->expired;
     for (size_t i = 0; i < SIMULATION_PARTS_MAX; i++) {
         cell->sum.parts[i].accesses += result->parts[i].accesses;
@@ -114,6 +148,7 @@ static int simulate_round(struct study *study, size_t round, const struct trace 
             .policy = options->policies[i % options->n_policies].type,
             .capacity = study->capacities[i / options->n_policies].simulated,
             .by_bytes = options->by_bytes,
+            .warmup_requests = study->warmup,
             .ignores_deletes = (study->ignores & SIMULATE_DELETES) != 0,
             .ignores_ttls = (study->ignores & SIMULATE_TTL) != 0,
             .hash_seed = options->trace != NULL ? round : 0,
@@ -154,11 +189,7 @@ int study_run(struct study *study, const struct simulate_options *options)
     if (!options->ignores_given && study->trace.traits.plain) {
         study->ignores = SIMULATE_DELETES | SIMULATE_RESIZES;
     }
-    for (size_t i = 0; i < options->n_capacities; i++) {
-        add_capacity(study, &options->capacities[i]);
-    }
-    if (study->n_capacities == 0) {
-        fprintf(stderr, "tierbench: no capacity is left to simulate\n");
+    if (choose_capacities(study) != 0 || choose_warmup(study) != 0) {
         return -1;
     }
     study->cells = calloc(study->n_capacities * options->n_policies, sizeof(*study->cells));

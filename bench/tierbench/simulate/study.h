@@ -26,6 +26,8 @@ struct study {
     const char *unit;   /* Of the capacities */
     struct trace trace; /* Of the first round */
     unsigned ignores;   /* SIMULATE_DELETES and so on */
+    uint64_t warmup;    /* Requests */
+    size_t n_parts;
     uint64_t seeds[STATISTICS_ROUNDS_MAX];
     struct study_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;

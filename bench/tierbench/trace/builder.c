@@ -12,17 +12,23 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#define READ_RECORDS      512 /* They stay in the processor's first cache */
+#define READ_RECORDS 512 /* They stay in the processor's first cache */
+/* The clock was set back if so many requests in a row are so late. Others only came out of order. */
+#define RESET_REQUESTS    100
+#define RESET_LATE_US     2000000
+#define DURATION_US_MAX   (UINT64_C(1) << 62)
 #define PROGRESS_REQUESTS ((uint64_t)1 << 22)
 
 struct trace_builder {
     struct trace trace; /* Has the requests before the block */
     struct trace_options options;
     struct census *census;
-    uint64_t first_us; /* On the trace's own clock */
+    uint64_t latest_us; /* On the trace's own clock */
+    uint32_t n_late;    /* Requests in a row */
     bool has_ttl;
     size_t n;
     struct trace_block block;
+    uint32_t key_sizes[TRACE_BLOCK_REQUESTS];
 };
 
 void trace_builder_free(struct trace_builder *builder)
@@ -104,8 +110,8 @@ static int store_block(struct trace_builder *builder)
     struct trace *trace = &builder->trace;
     const struct trace_block *block = &builder->block;
     const void *const values[TRACE_COLUMNS] = {
-        [TRACE_HASHES] = block->hashes,  [TRACE_SIZES] = block->sizes, [TRACE_OPS] = block->ops,
-        [TRACE_TIMES] = block->times_us, [TRACE_TTLS] = block->ttls_s,
+        [TRACE_HASHES] = block->hashes,  [TRACE_SIZES] = block->sizes,  [TRACE_OPS] = block->ops,
+        [TRACE_TIMES] = block->times_us, [TRACE_TTLS] = block->ttls_us,
     };
     int error = census_count(builder->census, block->hashes, block->sizes, block->ops, builder->n);
 
@@ -114,19 +120,38 @@ static int store_block(struct trace_builder *builder)
             error = trace_set(trace, column, trace->n_requests, builder->n, values[column]);
         }
     }
-    uint32_t accesses = 0, writes = 0, ttls = 0;
+    uint32_t accesses = 0, writes = 0;
     for (size_t i = 0; i < builder->n; i++) {
         accesses += block->ops[i] != 'd';
         writes += block->ops[i] == 'w';
-        ttls |= block->ttls_s[i];
+        builder->has_ttl |= block->ttls_us[i] != 0 && block->ttls_us[i] != TRACE_TTL_KEPT;
     }
     mark_times(builder);
-    builder->has_ttl |= ttls != 0;
     trace->n_accesses += accesses;
     trace->n_writes += writes;
     trace->n_requests += builder->n;
     builder->n = 0;
     return error;
+}
+
+/* Lets the time pass until a request. It never goes back. */
+static inline void advance_clock(struct trace_builder *builder, uint64_t time_us)
+{
+    struct trace *trace = &builder->trace;
+
+    if (time_us >= builder->latest_us) {
+        uint64_t step_us = time_us - builder->latest_us,
+                 left_us = DURATION_US_MAX - trace->duration_us;
+        trace->duration_us += step_us < left_us ? step_us : left_us;
+        builder->latest_us = time_us;
+        builder->n_late = 0;
+    } else if (builder->latest_us - time_us < RESET_LATE_US) {
+        builder->n_late = 0;
+    } else if (++builder->n_late == RESET_REQUESTS) {
+        trace->n_clock_resets++;
+        builder->latest_us = time_us;
+        builder->n_late = 0;
+    }
 }
 
 /* The block must have room for the records. */
@@ -136,20 +161,18 @@ static int add_records(struct trace_builder *builder, const struct trace_record 
     size_t at = builder->n;
 
     if (builder->trace.n_requests + at == 0) {
-        builder->first_us = records[0].time_us;
+        builder->latest_us = records[0].time_us;
     }
-    uint64_t first_us = builder->first_us, now_us = first_us + builder->trace.duration_us;
     for (size_t i = 0; i < n; i++, at++) {
         const struct trace_record *record = &records[i];
         uint32_t size = record->size < CENSUS_NO_SIZE ? record->size : CENSUS_NO_SIZE - 1;
-        now_us = record->time_us > now_us ? record->time_us : now_us;
+        advance_clock(builder, record->time_us);
         block->hashes[at] = record->key_hash;
-        block->times_us[at] = now_us - first_us;
+        block->times_us[at] = builder->trace.duration_us;
         block->sizes[at] = record->sized ? size : CENSUS_NO_SIZE;
-        block->ttls_s[at] = record->ttl_s;
+        block->ttls_us[at] = record->ttl_us;
         block->ops[at] = record->op;
     }
-    builder->trace.duration_us = now_us - first_us;
     builder->n = at;
     return at == TRACE_BLOCK_REQUESTS ? store_block(builder) : 0;
 }
@@ -167,7 +190,7 @@ static int complete_block(struct trace_builder *builder, uint64_t from, bool siz
 {
     struct trace *trace = &builder->trace;
     struct trace_block *block = &builder->block;
-    uint32_t *key_sizes = block->ttls_s; /* Free in this pass */
+    uint32_t *key_sizes = builder->key_sizes;
     struct trace_view view = {0};
     int error = trace_view(trace, from, trace->n_requests, 1u << TRACE_HASHES | 1u << TRACE_SIZES,
                            block, &view);

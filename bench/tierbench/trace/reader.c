@@ -47,7 +47,8 @@ const char trace_reader_help[] =
     "  --columns key=3,size=5,op=type,time=ts:ms,ttl=7\n"
     "Only key is needed. Repeat it to join columns. Units are s, ms, us and ns; a\n"
     "time may also be ISO 8601. If a guess is wrong, add header=yes|no or\n"
-    "separator=comma|semicolon|tab|bar|blank.\n";
+    "separator=comma|semicolon|tab|bar|blank. Name your own words for operations as\n"
+    "in read=0,write=1,delete=2.\n";
 
 struct trace_reader {
     struct parser parser;

@@ -7,11 +7,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define TRACE_TTL_KEPT   UINT64_MAX /* A write that leaves the key's end as it is, such as incr */
+#define TRACE_TTL_US_MAX (UINT64_C(1) << 60)
+
 struct trace_record {
     uint64_t key_hash; /* 64 well-mixed bits, which stand for the key */
     uint64_t time_us;  /* On the trace's own clock, which may step back; 0 if it has none */
+    uint64_t ttl_us;   /* 0: the request names none. Or TRACE_TTL_KEPT */
     uint32_t size;     /* Bytes of the object; 1 unless `sized` */
-    uint32_t ttl_s;    /* 0: the request names none */
     char op;           /* r, w or d */
     bool sized;        /* The request names a size */
 };
@@ -21,7 +24,8 @@ struct trace_traits {
     const char *format; /* Its name, a constant */
     bool plain;         /* The format of release 0.1.0: KEY [SIZE [OP]], or a header with `key` */
     bool sizes, ops, times, ttls;
-    double sample_share; /* Share of all keys that the trace follows; 1 unless it says so */
+    double sample_share;      /* Share of all keys that the trace follows; 1 unless it says so */
+    char unused_columns[128]; /* Names in a header that `plain` does not know */
 };
 
 /* Texts as the user gave them; NULL or empty if not given. */

@@ -10,7 +10,7 @@
 static const size_t value_bytes[TRACE_COLUMNS] = {
     [TRACE_HASHES] = sizeof(uint64_t), [TRACE_SIZES] = sizeof(uint32_t),
     [TRACE_OPS] = sizeof(char),        [TRACE_NUMBERS] = sizeof(uint32_t),
-    [TRACE_TIMES] = sizeof(uint64_t),  [TRACE_TTLS] = sizeof(uint32_t),
+    [TRACE_TIMES] = sizeof(uint64_t),  [TRACE_TTLS] = sizeof(uint64_t),
 };
 
 static const void *read_column(const struct trace *trace, enum trace_column column, uint64_t from,
@@ -26,7 +26,7 @@ int trace_view(const struct trace *trace, uint64_t from, uint64_t to, unsigned c
     void *const buffers[TRACE_COLUMNS] = {
         [TRACE_HASHES] = block->hashes,  [TRACE_SIZES] = block->sizes,
         [TRACE_OPS] = block->ops,        [TRACE_NUMBERS] = block->numbers,
-        [TRACE_TIMES] = block->times_us, [TRACE_TTLS] = block->ttls_s,
+        [TRACE_TIMES] = block->times_us, [TRACE_TTLS] = block->ttls_us,
     };
     const void *found[TRACE_COLUMNS] = {0};
     size_t n = to - from < TRACE_BLOCK_REQUESTS ? (size_t)(to - from) : TRACE_BLOCK_REQUESTS;
@@ -46,7 +46,7 @@ int trace_view(const struct trace *trace, uint64_t from, uint64_t to, unsigned c
                                     .ops = found[TRACE_OPS],
                                     .numbers = found[TRACE_NUMBERS],
                                     .times_us = found[TRACE_TIMES],
-                                    .ttls_s = found[TRACE_TTLS]};
+                                    .ttls_us = found[TRACE_TTLS]};
     return 0;
 }
 

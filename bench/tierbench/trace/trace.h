@@ -51,6 +51,7 @@ struct trace {
 
     uint64_t seed; /* Of a generated trace */
     uint64_t duration_us;
+    uint64_t n_clock_resets; /* Its clock stepped back for good; the times go on from there */
     uint64_t marks_us[TRACE_MARKS]; /* Time of every mark_stride-th request */
     uint64_t mark_stride;
     struct spool *columns[TRACE_COLUMNS]; /* NULL if not kept */
@@ -64,16 +65,16 @@ struct trace_view {
     const char *ops;          /* r, w or d */
     const uint32_t *numbers;  /* Of the keys, below n_keys_all */
     const uint64_t *times_us; /* Since the first request; they never fall */
-    const uint32_t *ttls_s;
+    const uint64_t *ttls_us;  /* As in struct trace_record */
 };
 
 /* Room for the requests of a view. */
 struct trace_block {
     uint64_t hashes[TRACE_BLOCK_REQUESTS];
     uint64_t times_us[TRACE_BLOCK_REQUESTS];
+    uint64_t ttls_us[TRACE_BLOCK_REQUESTS];
     uint32_t sizes[TRACE_BLOCK_REQUESTS];
     uint32_t numbers[TRACE_BLOCK_REQUESTS];
-    uint32_t ttls_s[TRACE_BLOCK_REQUESTS];
     char ops[TRACE_BLOCK_REQUESTS];
 };
 

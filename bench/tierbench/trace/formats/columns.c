@@ -27,6 +27,16 @@ bool field_is_missing(struct text field)
     return field.length == 0 || text_is_among(field, "- null none nil na n/a nan \\N ");
 }
 
+char columns_op_of(const struct columns *columns, struct text field)
+{
+    for (size_t i = 0; i < columns->n_words; i++) {
+        if (text_is(field, columns->words[i].text)) {
+            return columns->words[i].op;
+        }
+    }
+    return 0;
+}
+
 static void columns_clear(struct columns *columns)
 {
     *columns = (struct columns){0};
@@ -104,14 +114,14 @@ static void drop_unusable(struct columns *columns, struct text first_row)
     size_t time = columns->at[COLUMN_TIME], ttl = columns->at[COLUMN_TTL];
     struct fields fields;
     uint64_t time_us;
-    uint32_t ttl_s;
+    uint64_t ttl_us;
 
     (void)table_split(first_row, columns->separator, &fields);
     if (time >= fields.n || !time_parse(fields.at[time], columns->time_unit, &time_us)) {
         columns->at[COLUMN_TIME] = COLUMN_ABSENT;
     }
     if (ttl < fields.n && !field_is_missing(fields.at[ttl]) &&
-        !ttl_parse(fields.at[ttl], columns->ttl_unit, &ttl_s)) {
+        !ttl_parse(fields.at[ttl], columns->ttl_unit, &ttl_us)) {
         columns->at[COLUMN_TTL] = COLUMN_ABSENT;
     }
 }
@@ -149,6 +159,20 @@ static const char *take_separator(struct text value, struct columns *columns)
         }
     }
     return "the separator must be comma, semicolon, tab, bar or blank";
+}
+
+static const char *take_word(char op, struct text value, struct columns *columns)
+{
+    if (columns->n_words == COLUMNS_WORDS_MAX) {
+        return "there may be 16 words for operations";
+    }
+    struct op_word *word = &columns->words[columns->n_words++];
+    if (value.length == 0 || value.length >= sizeof(word->text)) {
+        return "a word for an operation has 1 to 23 bytes";
+    }
+    memcpy(word->text, value.bytes, value.length);
+    word->op = op;
+    return NULL;
 }
 
 static const char *take_column(enum column column, struct text value, struct wish *wish,
@@ -190,7 +214,8 @@ static bool is_wished(const struct wish *wish, const struct columns *columns, si
 static const char *take_item(struct text item, struct wish *wish, struct columns *columns)
 {
     const char *equals = memchr(item.bytes, '=', item.length);
-    const char *why = "it must be key, size, op, time, ttl, header or separator, then =";
+    const char *why =
+        "it must be key, size, op, time, ttl, read, write, delete, header or separator, then =";
 
     if (equals == NULL) {
         return why;
@@ -199,6 +224,9 @@ static const char *take_item(struct text item, struct wish *wish, struct columns
     struct text value = text_trim(text_from(item, equals + 1));
     if (text_is(name, "separator")) {
         return take_separator(value, columns);
+    }
+    if (text_is_among(name, "read write delete ")) {
+        return take_word(op_of_word(name), value, columns);
     }
     if (text_is(name, "header")) {
         wish->header = text_is(value, "yes") ? HEADER_YES : HEADER_NO;
@@ -303,7 +331,9 @@ static bool looks_like_header(const struct columns *columns, const struct fields
 
     for (size_t i = 0; i < first->n; i++) {
         struct text field = first->at[i];
-        if (begins_with_digit(field) || (i == columns->at[COLUMN_OP] && op_of_word(field) != 0)) {
+        if (begins_with_digit(field) ||
+            (i == columns->at[COLUMN_OP] &&
+             (op_of_word(field) != 0 || columns_op_of(columns, field) != 0))) {
             return false;
         }
         bool typed =

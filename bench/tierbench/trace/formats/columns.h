@@ -18,6 +18,14 @@ enum column {
 };
 #define COLUMN_ABSENT FIELDS_MAX
 
+#define COLUMNS_WORDS_MAX 16
+
+/* The user's own word for an operation. */
+struct op_word {
+    char text[24];
+    char op;
+};
+
 struct columns {
     char separator;     /* As for table_split() */
     size_t at[COLUMNS]; /* From 0, or COLUMN_ABSENT */
@@ -25,6 +33,8 @@ struct columns {
     size_t n_fields;    /* Of the header, or else of the first row */
     struct text header; /* In the window; empty if there is none */
     const char *skip;   /* A byte of the last line before the rows, or NULL */
+    struct op_word words[COLUMNS_WORDS_MAX];
+    size_t n_words;
 };
 
 /* By the header of the plain format: the first line has a field `key`. Returns false without. */
@@ -32,6 +42,9 @@ bool columns_of_header(struct text head, struct columns *ret_columns);
 
 /* By the text of --columns. Returns 0 or -1. */
 int columns_of_option(struct parser *parser, struct columns *ret_columns);
+
+/* Returns r, w or d if the field is one of the user's words, or else 0. */
+char columns_op_of(const struct columns *columns, struct text field);
 
 /* Is the field empty, or one of the words with which programs write that? */
 bool field_is_missing(struct text field);

@@ -7,6 +7,8 @@
 #include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/table.h"
 
+#include <stdio.h>
+
 #define HEADER_BYTES_MAX 4096
 
 struct csv {
@@ -133,8 +135,11 @@ ALWAYS_INLINE const char *csv_convert(struct csv *csv, struct trace_record *reco
     }
     if (has(csv, COLUMN_OP)) {
         struct text text = field(csv, COLUMN_OP);
-        if (text.length > 0 && (record->op = op_parse(&csv->ops, text, op_of_word)) == 0) {
-            return "the operation must be r, w or d, or a word such as get, set or delete";
+        char op = csv->columns.n_words > 0 ? columns_op_of(&csv->columns, text) : 0;
+        if (text.length > 0 &&
+            (record->op = op != 0 ? op : op_parse(&csv->ops, text, op_of_word)) == 0) {
+            return "the operation must be r, w or d, or a word such as get, set or delete; "
+                   "--columns takes others, as in read=0,write=1";
         }
     }
     if (has(csv, COLUMN_TIME)) {
@@ -149,9 +154,12 @@ ALWAYS_INLINE const char *csv_convert(struct csv *csv, struct trace_record *reco
     record->time_us = csv->time_us;
     if (has(csv, COLUMN_TTL)) {
         struct text text = field(csv, COLUMN_TTL);
-        if (text.length > 0 && !ttl_parse(text, csv->columns.ttl_unit, &record->ttl_s) &&
+        if (text.length > 0 && !ttl_parse(text, csv->columns.ttl_unit, &record->ttl_us) &&
             !csv->lenient && !field_is_missing(text)) {
             return "the TTL is not a number";
+        }
+        if (has(csv, COLUMN_OP)) {
+            ttl_keep_for(field(csv, COLUMN_OP), record);
         }
     }
     return NULL;
@@ -207,6 +215,25 @@ ALWAYS_INLINE int csv_parse(struct parser *parser, struct trace_record *record)
     return 1;
 }
 
+static void name_unused_columns(const struct columns *columns, struct trace_traits *traits)
+{
+    struct fields fields = {0};
+    size_t n = 0;
+
+    (void)table_split(columns->header, columns->separator, &fields);
+    for (size_t i = 0; i < fields.n && n < sizeof(traits->unused_columns); i++) {
+        bool skipped = fields.at[i].length == 0;
+        for (size_t column = 0; column < COLUMNS; column++) {
+            skipped |= columns->at[column] == i;
+        }
+        if (!skipped) {
+            n += (size_t)snprintf(traits->unused_columns + n, sizeof(traits->unused_columns) - n,
+                                  "%s%.*s", n > 0 ? ", " : "", (int)fields.at[i].length,
+                                  fields.at[i].bytes);
+        }
+    }
+}
+
 static int csv_start(struct parser *parser)
 {
     struct csv *csv = parser->state;
@@ -231,6 +258,9 @@ static int csv_start(struct parser *parser)
         columns->n_fields > 1) {
         csv->header_length = columns->header.length;
         memcpy(csv->header, columns->header.bytes, csv->header_length);
+    }
+    if (csv->lenient) {
+        name_unused_columns(columns, &parser->traits);
     }
     if (columns->skip != NULL) {
         line_advance_to(parser, columns->skip);

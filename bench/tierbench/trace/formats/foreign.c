@@ -5,6 +5,8 @@
 #include "tierbench/trace/formats/codec.h"
 #include "tierbench/trace/formats/times.h"
 
+#define EXPORT_LINES_MIN 8 /* Fewer are rather written by hand */
+
 #define PIPE_ADVICE  "the file is %s; give - as the trace, and pipe it in: %s | tierbench ..."
 #define PLAIN_ADVICE "if it is a plain trace, add --trace-format plain"
 
@@ -166,6 +168,21 @@ static bool begins_with_clock(struct text head)
     return (n_dates == n && n_changes >= 2) || (n_still >= 8 && n_still > n / 4);
 }
 
+/* Is the first of several columns an operation, as in `R 4711`? */
+static bool begins_with_op(const struct sample *sample)
+{
+    struct fields fields;
+
+    for (size_t i = 0; i < sample->n; i++) {
+        (void)fields_split_plain(sample->lines[i], &fields);
+        if (fields.n != 2 || begins_with_digit(text_trim(fields.at[0])) ||
+            op_of_word(text_trim(fields.at[0])) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static int refuse_at(struct parser *parser, const char *at, const char *why, const char *advice)
 {
     line_advance_to(parser, at);
@@ -203,8 +220,12 @@ int foreign_refuse_lookalike(struct parser *parser)
         return refuse_at(parser, first.bytes, "this looks like a CSV with unknown columns",
                          COLUMNS_ADVICE "; " PLAIN_ADVICE);
     }
-    /* A few lines with blanks are rather written by hand than exported. */
-    if ((sample.n == SAMPLE_LINES_MAX || count_byte(first, ',') > 0) && begins_with_clock(head)) {
+    if (sample.n >= EXPORT_LINES_MIN && begins_with_op(&sample)) {
+        return refuse_at(parser, first.bytes,
+                         "the first column looks like an operation, not like a key",
+                         "give --columns op=1,key=2; " PLAIN_ADVICE);
+    }
+    if ((sample.n >= EXPORT_LINES_MIN || count_byte(first, ',') > 0) && begins_with_clock(head)) {
         return refuse_at(parser, first.bytes, "the first column looks like a time, not like a key",
                          COLUMNS_ADVICE "; " PLAIN_ADVICE);
     }

@@ -151,7 +151,7 @@ ALWAYS_INLINE const char *meta_convert(struct meta *meta, struct text line,
         !time_parse(field(meta, TIME), meta->family->time_unit, &record->time_us)) {
         return "the time is not a number";
     }
-    if (has(meta, TTL) && !ttl_parse(field(meta, TTL), UNIT_S, &record->ttl_s) &&
+    if (has(meta, TTL) && !ttl_parse(field(meta, TTL), UNIT_S, &record->ttl_us) &&
         field(meta, TTL).length > 0 && !text_is(field(meta, TTL), "-")) {
         return "the TTL is not a number";
     }

@@ -45,7 +45,7 @@ ALWAYS_INLINE const char *msr_convert(struct msr *msr, struct text line,
     }
     record->key_hash = hash_of_number(hash_of_number(hash_of_text(at[HOSTNAME]) + disk) + offset);
     record->time_us = (ticks < TICKS_BEFORE_1970 ? ticks : ticks - TICKS_BEFORE_1970) / 10;
-    record->ttl_s = 0;
+    record->ttl_us = 0;
     record->sized = true;
     return NULL;
 }

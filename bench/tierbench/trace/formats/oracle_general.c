@@ -85,7 +85,7 @@ static long read_window(struct parser *parser, struct trace_record *records, siz
         record->key_hash = hash_of_number(load_64(at + 4));
         record->time_us = (uint64_t)load_32(at) * 1000000;
         record->size = size;
-        record->ttl_s = 0;
+        record->ttl_us = 0;
         record->op = 'r';
         record->sized = true;
         record += size != 0;

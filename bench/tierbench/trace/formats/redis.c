@@ -238,15 +238,15 @@ static void take_ttl(struct redis *redis, char role, struct text text)
         return;
     }
     if (us > now_us) {
-        redis->pending.ttl_s = ttl_of_us(us - now_us);
+        redis->pending.ttl_us = ttl_of_us(us - now_us);
     } else if (redis->shape->first[1] == role && redis->shape->first[2] == '\0') {
         redis->pending.op = 'd'; /* EXPIRE with a time that has passed */
     } else if (now_us > 0) {
-        redis->pending.ttl_s = 1;
+        redis->pending.ttl_us = 1;
     }
 }
 
-/* Takes an argument into account. Returns the operation if it is a key, or 0. */
+/* Takes an argument into account. Returns r, w, u, d or x if it is a key, or 0. */
 ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *argument)
 {
     struct text text = argument->text;
@@ -258,11 +258,12 @@ ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *arg
     switch (role) {
     case 'r':
     case 'w':
+    case 'u':
     case 'd':
     case 'x':
         return role;
     case 'b':
-        return argument->last ? 0 : 'w';
+        return argument->last ? 0 : 'u';
     case 'v': {
         uint64_t size = argument->size + (redis->pending.sized ? redis->pending.size : 0);
         redis->pending.size = size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
@@ -270,6 +271,9 @@ ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *arg
         return 0;
     }
     case 'o':
+        if (text_is(text, "KEEPTTL")) {
+            redis->pending.ttl_us = TRACE_TTL_KEPT;
+        }
         redis->option_role = text_is(text, "EX")     ? 's'
                              : text_is(text, "PX")   ? 'm'
                              : text_is(text, "EXAT") ? 'S'
@@ -341,7 +345,8 @@ static long redis_read(struct parser *parser, struct trace_record *ret_records, 
                     (struct trace_record){.key_hash = hash_of_number(hash + redis->database),
                                           .time_us = redis->time_us,
                                           .size = 1,
-                                          .op = op};
+                                          .ttl_us = op == 'u' ? TRACE_TTL_KEPT : 0,
+                                          .op = op == 'u' ? 'w' : op};
                 redis->has_pending = true;
             }
         }

@@ -24,10 +24,11 @@ const struct redis_shape redis_shapes[] = {
     {"wsv", "-", "setex "},
     {"wmv", "-", "psetex restore "},
     {"", "wv", "mset msetnx "},
-    {"w", "v", "lpush rpush lpushx rpushx sadd "},
-    {"w", "-v", "hset hmset hsetnx lset zadd json.set "},
-    {"w", "-",
-     "append setrange setbit bitfield incr decr incrby decrby incrbyfloat persist hdel hincrby "
+    {"u", "v", "lpush rpush lpushx rpushx sadd "},
+    {"u", "-v", "hset hmset hsetnx lset zadd json.set "},
+    {"w", "-", "persist "},
+    {"u", "-",
+     "append setrange setbit bitfield incr decr incrby decrby incrbyfloat hdel hincrby "
      "hincrbyfloat hgetdel hsetex hexpire hpexpire hpersist lpop rpop lrem ltrim linsert srem spop "
      "zincrby zrem zpopmin zpopmax zremrangebyrank zremrangebyscore zremrangebylex pfadd geoadd "
      "xadd xdel xtrim xack xclaim xautoclaim xsetid json.del "},
@@ -38,15 +39,15 @@ const struct redis_shape redis_shapes[] = {
     {"d", "-", "move "},
     {"dw", "-", "rename renamenx "},
     {"rw", "-", "copy "},
-    {"ww", "-", "rpoplpush brpoplpush lmove blmove smove "},
+    {"uu", "-", "rpoplpush brpoplpush lmove blmove smove "},
     {"wr", "-", "zrangestore geosearchstore "},
     {"w", "r", "sinterstore sunionstore sdiffstore pfmerge "},
     {"-w", "r", "bitop "},
     {"", "b", "blpop brpop bzpopmin bzpopmax "},
     {"n", "r", "zunion zinter zdiff zintercard sintercard "},
     {"wn", "r", "zunionstore zinterstore zdiffstore "},
-    {"n", "w", "lmpop zmpop "},
-    {"-n", "w", "blmpop bzmpop "},
+    {"n", "u", "lmpop zmpop "},
+    {"-n", "u", "blmpop bzmpop "},
     {"", "t", "xread xreadgroup "},
 };
 

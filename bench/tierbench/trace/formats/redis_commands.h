@@ -7,12 +7,13 @@
 /* A letter gives the role of each argument:
  *
  *   r w d  a key that is read, written, deleted
+ *   u      a key that is written and keeps its time to live
  *   x      a key that is read and then deleted
- *   b      a key that is written, unless it is the last argument
+ *   b      like u, unless it is the last argument
  *   v      a value, which adds to the size of the key before it
  *   s m    its time to live, in seconds or milliseconds
  *   S M    its time to die, likewise
- *   o      an option; EX, PX, EXAT and PXAT make the next argument one of these times
+ *   o      an option; EX, PX, EXAT and PXAT make the next argument one of these times; KEEPTTL
  *   n      how many keys follow; nothing behind them counts
  *   t      an option, or a key that is read if it stands between STREAMS and the first ID
  *   -      anything else */

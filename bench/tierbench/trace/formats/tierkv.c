@@ -63,7 +63,7 @@ ALWAYS_INLINE bool tierkv_convert(struct fields *fields, struct text line,
     return (record->op == 'r' || record->op == 'w' || record->op == 'd') &&
            number_parse(at[TIME], &record->time_us) &&
            (!record->sized || number_parse_32(at[SIZE], &record->size)) &&
-           ttl_parse(at[TTL], UNIT_S, &record->ttl_s);
+           ttl_parse(at[TTL], UNIT_S, &record->ttl_us);
 }
 
 /* Checks the head that begins at `magic` in the current line. Returns 0 or -1. */

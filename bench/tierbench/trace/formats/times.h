@@ -35,18 +35,18 @@ ALWAYS_INLINE bool time_parse(struct text text, enum time_unit unit, uint64_t *r
     return !__builtin_mul_overflow(number, factor, ret_us);
 }
 
-/* Rounds up to seconds, so that a short life does not become an endless one. */
-static inline uint32_t ttl_of_us(uint64_t us)
+static inline uint64_t ttl_of_us(uint64_t us)
 {
-    uint64_t s = us / 1000000 + (us % 1000000 != 0);
-
-    return s < UINT32_MAX ? (uint32_t)s : UINT32_MAX;
+    return us < TRACE_TTL_US_MAX ? us : TRACE_TTL_US_MAX;
 }
 
 /* Reads a time to live. A negative one means none, as in Redis. */
-ALWAYS_INLINE bool ttl_parse(struct text text, enum time_unit unit, uint32_t *ret_s)
+ALWAYS_INLINE bool ttl_parse(struct text text, enum time_unit unit, uint64_t *ret_us)
 {
-    if (unit == UNIT_S && number_parse_32(text, ret_s)) {
+    uint32_t seconds;
+
+    if (unit == UNIT_S && number_parse_32(text, &seconds)) {
+        *ret_us = seconds * UINT64_C(1000000);
         return true;
     }
     bool negative = text_begins(text, "-");
@@ -54,8 +54,17 @@ ALWAYS_INLINE bool ttl_parse(struct text text, enum time_unit unit, uint32_t *re
     if (!duration_parse(text_from(text, text.bytes + negative), unit, &us)) {
         return false;
     }
-    *ret_s = negative ? 0 : ttl_of_us(us);
+    *ret_us = negative ? 0 : ttl_of_us(us);
     return true;
+}
+
+/* Memcached's verbs that change a value in place leave its TTL as it is. */
+ALWAYS_INLINE void ttl_keep_for(struct text verb, struct trace_record *record)
+{
+    if (record->op == 'w' && record->ttl_us == 0 && verb.length > 3 &&
+        text_is_among(verb, "incr decr append prepend ")) {
+        record->ttl_us = TRACE_TTL_KEPT;
+    }
 }
 
 #endif

@@ -39,9 +39,10 @@ ALWAYS_INLINE const char *twitter_convert(struct twitter *twitter, struct text l
     if ((record->op = op_parse(&twitter->ops, after[OPERATION], op_of_word)) == 0) {
         return "the operation is none of memcached";
     }
-    if (!ttl_parse(text_trim(after[TTL]), UNIT_S, &record->ttl_s)) {
+    if (!ttl_parse(text_trim(after[TTL]), UNIT_S, &record->ttl_us)) {
         return "the TTL is not a number";
     }
+    ttl_keep_for(after[OPERATION], record);
     record->key_hash = hash_of_text(key);
     record->sized = value_size > 0 || record->op == 'w';
     record->size = record->sized ? record->size : 1;

@@ -167,7 +167,7 @@ static void the_command_names_what_is_wrong_with_saved_results(void **state)
     whole_file_write_text(results, "{\"name\": 1}");
     assert_refused(results, page, "no results of tierbench");
     whole_file_write_text(results, "{\"results\": []}");
-    assert_refused(results, results, "would overwrite the results");
+    assert_refused(results, results, "would overwrite the input");
     assert_int_equal(access(page, F_OK), -1);
 }
 

@@ -158,8 +158,9 @@ static void a_capacity_of_less_than_one_is_left_out(void **state)
                  "--policies=lru", NULL);
 
     assert_int_equal(result.status, 0);
-    assert_string_equal(result.errors,
-                        "tierbench: skipped capacity 1%: it is less than one of 10\n");
+    assert_string_equal(
+        result.errors,
+        "tierbench: skipped capacity 1%: it is less than one of the trace's 10 keys\n");
     assert_non_null(strstr(result.output, "\nlru,objects,5,"));
     process_result_free(&result);
 }

@@ -103,6 +103,81 @@ static void entries_expire_and_a_write_renews_them(void **state)
     assert_int_equal(count_of("misses"), 2);
 }
 
+static void a_counter_keeps_a_ttl_of_milliseconds(void **state)
+{
+    whole_file_write_text(path, "1700000000.000000 [0 lua] \"SET\" \"a\" \"1\" \"PX\" \"100\"\n"
+                                "1700000000.010000 [0 lua] \"INCR\" \"a\"\n"
+                                "1700000000.020000 [0 lua] \"SET\" \"a\" \"22\" \"KEEPTTL\"\n"
+                                "1700000000.099000 [0 lua] \"GET\" \"a\"\n"
+                                "1700000000.100000 [0 lua] \"GET\" \"a\"\n");
+    simulate(path, "--policies=lru", "--capacities=2", "--by=bytes");
+    assert_int_equal(count_of("misses"), 2);
+    assert_int_equal(count_of("expired"), 1);
+}
+
+/* Each read comes after the end of its key. The clock begins twice. */
+static void time_goes_on_in_joined_files(void **state)
+{
+    FILE *file = fopen(path, "w");
+
+    assert_non_null(file);
+    for (int i = 0; i < 2000; i++) {
+        fprintf(file, "%d,a,1,9,7,%s\n", i % 1000, i % 2 == 0 ? "set,1" : "get,0");
+    }
+    assert_int_equal(fclose(file), 0);
+    simulate(path, "--policies=lru", "--capacities=1");
+    assert_in_range(count_of("expired"), 950, 1000);
+    assert_non_null(strstr(told, "clock steps back in 1 place"));
+}
+
+static void columns_that_are_not_used_are_named(void **state)
+{
+    whole_file_write_text(path, "key,bytes,verb\na,5,0\na,5,2\na,5,1\n");
+    simulate(path, "--policies=lru");
+    assert_non_null(strstr(told, "These columns are not used: bytes, verb."));
+    assert_int_equal(count_of("misses"), 1);
+    simulate(path, "--policies=lru", "--columns=key=key,op=verb,read=0,write=1,delete=2");
+    assert_null(strstr(told, "not used"));
+    assert_int_equal(count_of("accesses"), 2);
+    assert_int_equal(count_of("misses"), 2);
+}
+
+static void a_warm_up_is_not_counted(void **state)
+{
+    whole_file_write_text(path, "a\nb\na\nc\n");
+    simulate(path, "--policies=lru", "--capacities=3", "--warmup=50%");
+    assert_int_equal(count_of("accesses"), 2);
+    assert_int_equal(count_of("misses"), 1);
+    simulate(path, "--policies=lru,slru", "--capacities=3", "--warmup=3");
+    assert_int_equal(count_of("accesses"), 1);
+    assert_says("findings", "slru did not admit objects");
+}
+
+static void no_report_replaces_the_trace_or_another_report(void **state)
+{
+    static const char *const commands[] = {"simulate trace --output ./trace",
+                                           "simulate trace --report trace",
+                                           "simulate - --output trace <trace",
+                                           "simulate trace --output a.html --report a.html",
+                                           "run trace --series ./trace",
+                                           "run --report trace",
+                                           "replay --http http://127.0.0.1:1 trace --output trace",
+                                           "compare a trace --output trace"};
+
+    whole_file_write_text(path, "a\n");
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        struct process_result run =
+            process_run_list(TIMEOUT_MS, "/bin/sh", "-c", "cd \"$1\" && eval \"'$0' $2\"",
+                             TIERBENCH_PATH, temp_folder, commands[i], NULL);
+        char *text = whole_file_read(path, NULL);
+        assert_int_equal(run.status, 1);
+        assert_non_null(strstr(run.errors, " would "));
+        assert_string_equal(text, "a\n");
+        free(text);
+        process_result_free(&run);
+    }
+}
+
 static void a_write_that_grows_evicts_and_a_delete_removes(void **state)
 {
     whole_file_write_text(path, "0,a,1,9,7,set,0\n0,b,1,9,7,set,0\n0,b,1,19,7,set,0\n"
@@ -189,6 +264,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_plain_trace_skips_deletes_unless_asked),
         cmocka_unit_test(entries_expire_and_a_write_renews_them),
+        cmocka_unit_test(a_counter_keeps_a_ttl_of_milliseconds),
+        cmocka_unit_test(time_goes_on_in_joined_files),
+        cmocka_unit_test(columns_that_are_not_used_are_named),
+        cmocka_unit_test(a_warm_up_is_not_counted),
+        cmocka_unit_test(no_report_replaces_the_trace_or_another_report),
         cmocka_unit_test(a_write_that_grows_evicts_and_a_delete_removes),
         cmocka_unit_test(capacities_are_scaled_to_a_sample_of_the_keys),
         cmocka_unit_test(a_capacity_beyond_the_trace_is_named),

@@ -112,7 +112,7 @@ static void time_begins_with_the_first_request_and_never_falls(void **state)
     const uint64_t times_us[] = {0, 3000000, 3000000};
 
     assert_memory_equal(view_of(&trace, 0, &block).times_us, times_us, sizeof(times_us));
-    assert_int_equal(view_of(&trace, 0, &block).ttls_s[0], 5);
+    assert_int_equal(view_of(&trace, 0, &block).ttls_us[0], 5000000);
     trace_close(&trace);
 }
 
@@ -146,7 +146,7 @@ static void a_trace_in_files_is_the_same_as_in_memory(void **state)
         assert_memory_equal(a.sizes, b.sizes, a.n * sizeof(*a.sizes));
         assert_memory_equal(a.ops, b.ops, a.n);
         assert_memory_equal(a.times_us, b.times_us, a.n * sizeof(*a.times_us));
-        assert_memory_equal(a.ttls_s, b.ttls_s, a.n * sizeof(*a.ttls_s));
+        assert_memory_equal(a.ttls_us, b.ttls_us, a.n * sizeof(*a.ttls_us));
     }
     for (uint64_t i = 0; i < LONG_REQUESTS; i++) {
         assert_in_range(i - trace_time_near_us(&small, i) / 1000000, 0,

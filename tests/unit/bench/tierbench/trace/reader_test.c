@@ -84,6 +84,7 @@ static void an_unknown_csv_is_refused_with_advice(void **state)
         "1700000000,42\n1700000001,7\n1700000001,42\n",
         "2024-01-01T00:00:00Z,42,GET\n2024-01-01T00:00:01Z,7,GET\n2024-01-01T00:00:02Z,9,GET\n",
         "0,1\n0,2\n0,3\n0,4\n0,1\n1,5\n1,6\n1,2\n1,7\n1,8\n",
+        "R 8\nW 15\nR 8\nR 9\nR 1\nW 2\nR 3\nR 4\n",
         "1 0 68 0\n2 1 500 0\n3 2 70 0\n",
     };
 

@@ -22,7 +22,7 @@ static void columns_have_numbers_or_names(void **state)
     reads("key=2", "1,a\n2,b\n", "csv: A r, B r");
     assert_false(got.traits.sizes || got.traits.ops || got.traits.times || got.traits.ttls);
     reads("key=1,key=2", "1,23\n12,3\n23,1\n1,23\n", "csv: A r, B r, C r, A r");
-    reads("key=1,size=2,ttl=3:ms", "a,512.0,1500\na,1e+05,0\n", "csv: A r 512 ~2, A r 100000");
+    reads("key=1,size=2,ttl=3:ms", "a,512.0,1500\na,1e+05,0\n", "csv: A r 512 ~1.5, A r 100000");
 }
 
 static void the_header_is_found(void **state)

@@ -57,7 +57,7 @@ static inline int read_path(const char *from, struct trace_reader_options option
                 got.records[got.n] = *record;
             }
             got.digest = got.digest * 31 + record->key_hash + record->time_us * 3 +
-                         record->size * 5ul + record->ttl_s * 7ul + (uint64_t)record->op;
+                         record->size * 5ul + record->ttl_us * 7ul + (uint64_t)record->op;
         }
     }
     free(records);
@@ -98,8 +98,10 @@ static inline void tell_record(FILE *text, size_t i, uint64_t keys[RECORDS_MAX],
     if (record->time_us % 1000000 > 0) {
         fprintf(text, ".%06" PRIu64, record->time_us % 1000000);
     }
-    if (record->ttl_s > 0) {
-        fprintf(text, " ~%" PRIu32, record->ttl_s);
+    if (record->ttl_us == TRACE_TTL_KEPT) {
+        fputs(" ~", text);
+    } else if (record->ttl_us > 0) {
+        fprintf(text, " ~%.10g", (double)record->ttl_us / 1e6);
     }
 }
 

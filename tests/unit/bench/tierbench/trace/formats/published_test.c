@@ -11,7 +11,7 @@ static void twitter_counts_key_and_value_and_a_miss_has_no_size(void **state)
                  "twitter: A r, A w 104 @1 ~60, A r 104 @2, A d @3, A w 4 @4");
     assert_reads("0,a,1,1,1,replace,0\r\n0,a,1,1,1,cas,0\r\n0,a,1,1,1,append,0\r\n"
                  "0,a,1,1,1,prepend,0\r\n0,a,1,1,1,incr,0\r\n0,a,1,1,1,decr,0\r\n",
-                 "twitter: A w 2, A w 2, A w 2, A w 2, A w 2, A w 2");
+                 "twitter: A w 2, A w 2, A w 2 ~, A w 2 ~, A w 2 ~, A w 2 ~");
     assert_reads("timestamp,key,key_size,value_size,client,operation,ttl\n1,a,1,5,1,set,9\n",
                  "twitter: A w 6 @1 ~9");
 }

@@ -39,7 +39,7 @@ static void each_key_of_a_command_is_a_request(void **state)
     assert_commands("MSET a 1 b 22\nMGET a b c\nDEL a b\nUNLINK c",
                     "redis: A w 1, B w 2, A r, B r, C r, A d, B d, C d");
     assert_commands("hset h f vvv g ww\nhget h f\nrpush l x yy\nlrange l 0 -1\nsadd s m\nincr n",
-                    "redis: A w 5, A r, B w 3, B r, C w 1, D w");
+                    "redis: A w 5 ~, A r, B w 3 ~, B r, C w 1 ~, D w ~");
     assert_commands("getdel a\nrename a b\nblpop a b 5\nzunionstore c 2 a b weights 1 2\n"
                     "xread count 1 streams a b 0 $",
                     "redis: A r, A d, A d, B w, A w, B w, C w, A r, B r, A r, B r");
@@ -54,9 +54,10 @@ static void commands_without_keys_are_skipped(void **state)
 
 static void times_to_live_come_in_every_form(void **state)
 {
-    assert_commands("set a v NX EX 60\nset a v px 1500\nsetex a 9 vv\npsetex a 1 v\nexpire a 7\n"
-                    "getex a ex 8\nset a ex\nexpire a -1",
-                    "redis: A w 1 ~60, A w 1 ~2, A w 2 ~9, A w 1 ~1, A w ~7, A r ~8, A w 2, A d");
+    assert_commands(
+        "set a v NX EX 60\nset a v px 1500\nsetex a 9 vv\npsetex a 1 v\nexpire a 7\n"
+        "getex a ex 8\nset a ex\nexpire a -1",
+        "redis: A w 1 ~60, A w 1 ~1.5, A w 2 ~9, A w 1 ~0.001, A w ~7, A r ~8, A w 2, A d");
     assert_reads("100.000000 [0 lua] \"set\" \"a\" \"v\" \"EXAT\" \"160\"\n"
                  "100.000000 [0 lua] \"set\" \"a\" \"v\" \"PXAT\" \"130000\"\n"
                  "100.000000 [0 lua] \"expireat\" \"a\" \"99\"\n",
