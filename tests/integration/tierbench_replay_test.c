@@ -11,6 +11,7 @@
 #include "lib/whole_file.h"
 
 #include <jansson.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +54,7 @@ static void a_table_says_what_is_not_known(void **state)
     char *text = replay_that_loses_its_node("table");
 
     if (strstr(text, "unknown: a node did not answer at the end") == NULL ||
-        strstr(text, "hot 0.00 %") != NULL) {
+        strstr(text, "No request succeeded for") == NULL || strstr(text, "hot 0.00 %") != NULL) {
         fail_msg("%s", text);
     }
     free(text);
@@ -90,6 +91,33 @@ static void json_names_a_trace_whose_path_is_no_utf8(void **state)
     }
     json_decref(report);
     process_result_free(&result);
+    cluster_stop(cluster);
+}
+
+static void a_signal_keeps_the_finished_rounds_and_a_part_of_a_trace_is_named(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    const char *address = cluster_address(cluster, 0);
+    char path[TEMP_FOLDER_PATH_BYTES + 16];
+    const char *const arguments[] = {
+        TIERBENCH_PATH,    "replay",
+        "--http",          address,
+        "--format=json",   "--generate=zipf:keys=5,requests=8000,read_share=1",
+        "--requests=2000", "--in-flight=1",
+        "--rounds=100",    NULL};
+
+    snprintf(path, sizeof(path), "%s/results", temp_folder);
+    pid_t pid = process_start(arguments, path);
+    WAIT_UNTIL(http_metric(address, "tierkv_tiers_hits_hot_total") > 2000);
+    assert_int_equal(kill(pid, SIGTERM), 0);
+    assert_int_equal(process_wait(pid, TIMEOUT_MS), 128 + SIGTERM);
+    char *text = whole_file_read(path, NULL);
+    if (strstr(text, "A signal ended the replay.") == NULL ||
+        strstr(text, "\"answered\": 2000,") == NULL ||
+        strstr(text, "only the first 25 % of the trace. --requests 8000") == NULL) {
+        fail_msg("%s", text);
+    }
+    free(text);
     cluster_stop(cluster);
 }
 
@@ -212,6 +240,7 @@ int main(void)
         TEST(json_has_null_for_what_is_not_known),
         TEST(json_names_a_trace_whose_path_is_no_utf8),
         TEST(rounds_give_intervals_a_series_and_the_latency_of_the_tiers),
+        TEST(a_signal_keeps_the_finished_rounds_and_a_part_of_a_trace_is_named),
         TEST(with_a_speed_latency_counts_from_the_planned_time),
         TEST(mistakes_are_told_before_a_node_is_asked),
     };

@@ -183,6 +183,17 @@ void results_say(json_t *sentences, const char *format, ...)
     }
 }
 
+void results_warn(json_t *sentences)
+{
+    for (size_t i = 0; i < json_array_size(sentences); i++) {
+        char text[512];
+        text_format(text, sizeof(text), "%s", json_string_value(json_array_get(sentences, i)));
+        text_make_printable(text);
+        fprintf(stderr, "tierbench: %s\n", text);
+    }
+    json_decref(sentences);
+}
+
 void results_print_sentences(FILE *out, const json_t *sentences)
 {
     for (size_t i = 0; i < json_array_size(sentences); i++) {

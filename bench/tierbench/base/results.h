@@ -37,6 +37,9 @@ json_t *results_unless(int error, json_t *value);
 /* Appends a sentence to a JSON array, such as "findings". Cuts it at 1,000 bytes. */
 __attribute__((format(printf, 2, 3))) void results_say(json_t *sentences, const char *format, ...);
 
+/* Prints each sentence of a JSON array as one line on stderr, and frees the array. */
+void results_warn(json_t *sentences);
+
 /* Prints each sentence of a JSON array as a paragraph, with ? for control characters. */
 void results_print_sentences(FILE *out, const json_t *sentences);
 

@@ -3,9 +3,11 @@
  * trace. */
 #include "tierbench/load/source.h"
 
+#include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
 #include "tierbench/load/expiry.h"
 #include "tierbench/trace/builder.h"
+#include "tierbench/trace/caveats.h"
 #include "tierbench/trace/generate.h"
 #include "tiers/tiers.h"
 
@@ -113,6 +115,9 @@ static int open_trace(struct source *source, const struct source_options *option
     if (error != 0) {
         return -1;
     }
+    json_t *caveats = json_array();
+    trace_tell_caveats(&source->trace, caveats);
+    results_warn(caveats);
     source->from_trace = true;
     if (source->trace.n_requests == 0) {
         snprintf(error_text, error_text_size, "%s: the trace is empty", name);
@@ -312,11 +317,38 @@ uint64_t source_value_bytes_all(const struct source *source)
     return sum;
 }
 
+void source_tell_coverage(json_t *findings, uint64_t trace_requests, uint64_t sent_least,
+                          uint64_t sent_most)
+{
+    if (trace_requests == 0) {
+        return;
+    }
+    if (sent_least < trace_requests) {
+        results_say(findings,
+                    "%s only the first %.3g %% of the trace. --requests %" PRIu64
+                    " plays all of it once.",
+                    sent_least < sent_most ? "The slowest round played" : "The requests were",
+                    fmin(99.9, 100 * (double)sent_least / (double)trace_requests), trace_requests);
+    } else if (sent_most / 2 >= trace_requests) {
+        results_say(findings,
+                    "The trace was played up to %" PRIu64 " times in a row, so that no key stayed "
+                    "new. --requests %" PRIu64 " plays it once.",
+                    sent_most / trace_requests, trace_requests);
+    }
+}
+
 void source_describe(const struct source *source, const struct source_options *options, char *text,
                      size_t text_size)
 {
-    const char *value_bytes = source->key_sizes != NULL ? "trace" : value_bytes_of(options);
+    bool has_sizes = options->trace != NULL && source->trace.traits.sizes;
+    char values[128] = "values of the trace's sizes";
 
+    if (source->key_sizes == NULL) {
+        text_format(values, sizeof(values), "values of %s bytes%s", value_bytes_of(options),
+                    has_sizes && options->value_bytes[0] == '\0'
+                        ? " (--value-bytes trace takes its sizes)"
+                        : "");
+    }
     if (source->from_trace) {
         char sample[48] = "";
         if (source->trace.traits.sample_share < 1) {
@@ -324,15 +356,12 @@ void source_describe(const struct source *source, const struct source_options *o
                      source->trace.traits.sample_share * 100);
         }
         text_format(text, text_size,
-                    "%s: %" PRIu64 " requests, %" PRIu64
-                    " keys%s; values of %s bytes; seed %" PRIu64,
+                    "%s: %" PRIu64 " requests, %" PRIu64 " keys%s; %s; seed %" PRIu64,
                     options->trace != NULL ? options->trace : options->generate,
-                    source->trace.n_requests, source->keys, sample, value_bytes,
+                    source->trace.n_requests, source->keys, sample, values,
                     options->trace != NULL ? options->seed : source->trace.seed);
     } else {
-        text_format(text, text_size,
-                    "zipf %g: %.0f %% reads, %" PRIu64 " keys; values of %s bytes; seed %" PRIu64,
-                    options->zipf, source->read_share * 100, source->keys, value_bytes,
-                    options->seed);
+        text_format(text, text_size, "zipf %g: %.0f %% reads, %" PRIu64 " keys; %s; seed %" PRIu64,
+                    options->zipf, source->read_share * 100, source->keys, values, options->seed);
     }
 }

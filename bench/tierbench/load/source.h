@@ -12,6 +12,7 @@
 #include "tierbench/load/workload.h"
 #include "tierbench/trace/trace.h"
 
+#include <jansson.h>
 #include <stdatomic.h>
 
 /* X(type, field, default, minimum, maximum, help), for the program's table of options. */
@@ -99,6 +100,12 @@ uint32_t source_value_bytes_max(const struct source *source);
 
 /* Sum for all keys. */
 uint64_t source_value_bytes_all(const struct source *source);
+
+/* Appends a sentence to the JSON array `findings` if a round sent only a part of a trace, or
+ * repeated it. `sent_least` and `sent_most` count the requests of a round, with its warm-up.
+ * `trace_requests` is 0 without a trace. */
+void source_tell_coverage(json_t *findings, uint64_t trace_requests, uint64_t sent_least,
+                          uint64_t sent_most);
 
 /* Writes one line such as "zipf 0.99, 1000000 keys, ..." for the head of a report. Cuts it only
  * between characters. */

@@ -1,5 +1,8 @@
 /* `tierbench replay`: in each round it writes all keys, warms up and measures. Then it reports. The
- * threads that load end before those that measure begin. The main thread only watches the time. */
+ * threads that load end before those that measure begin. The main thread only watches the time.
+ *
+ * SIGINT and SIGTERM end the process at once during the first round. Later they end only the current
+ * round; the finished ones are reported first. */
 #include "tierbench/replay/replay.h"
 
 #include "tierbench/base/clock.h"
@@ -7,6 +10,7 @@
 #include "tierbench/replay/report.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -14,6 +18,26 @@
 
 #define WATCH_NS      10000000
 #define WATCHES_SHOWN 50 /* The progress is shown after this number of checks */
+
+static atomic_int end_signal; /* 0: none has come */
+
+static void note_signal(int number)
+{
+    atomic_store(&end_signal, number);
+}
+
+/* A signal that was ignored stays so. */
+static void catch_signals(void)
+{
+    static const int numbers[] = {SIGINT, SIGTERM};
+    struct sigaction action = {.sa_handler = note_signal, .sa_flags = SA_RESTART}, before;
+
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN) {
+            sigaction(numbers[i], &action, NULL);
+        }
+    }
+}
 
 /* Whether `calls` calls have ended. */
 static bool calls_completed(struct replay *replay, uint64_t calls)
@@ -28,11 +52,25 @@ static void watch_workers(struct replay *replay, const char *doing, uint64_t unt
 {
     bool shown = isatty(STDERR_FILENO) != 0;
     const struct timespec pause = {.tv_nsec = WATCH_NS};
+    uint64_t answered = 0, answered_ns = clock_now_ns();
 
     for (uint64_t i = 0; clock_now_ns() < until_ns && !atomic_load(&replay->failed) &&
                          !calls_completed(replay, calls);
          i++) {
         nanosleep(&pause, NULL);
+        uint64_t good = atomic_load(&replay->completed), now_ns = clock_now_ns();
+        good -= atomic_load(&replay->failures);
+        if ((int64_t)(good - answered) > 0) {
+            answered = good;
+            answered_ns = now_ns;
+        } else if (atomic_load(&replay->phase) == REPLAY_MEASURE &&
+                   now_ns - answered_ns > replay->silence_ns) {
+            replay->silence_ns = now_ns - answered_ns;
+        }
+        if (atomic_load(&end_signal) != 0) {
+            atomic_store(&replay->failed, true);
+            atomic_store(&replay->phase, REPLAY_STOP);
+        }
         if (shown && i % WATCHES_SHOWN == 0) {
             fprintf(stderr, "\r\033[K%s: %" PRIu64 " requests", doing,
                     atomic_load_explicit(&replay->completed, memory_order_relaxed));
@@ -53,6 +91,7 @@ static struct replay_worker **start_workers(struct replay *replay)
         return NULL;
     }
     atomic_store(&replay->completed, 0);
+    atomic_store(&replay->failures, 0);
     for (uint64_t i = 0; i < n && !atomic_load(&replay->failed); i++) {
         workers[i] = replay_worker_start(replay, i);
     }
@@ -187,6 +226,10 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
     if (atomic_load(&replay->failed)) {
         return;
     }
+    uint64_t sent = atomic_load(&replay->completed);
+    report->sent_least = round == 0 || sent < report->sent_least ? sent : report->sent_least;
+    report->sent_most = sent > report->sent_most ? sent : report->sent_most;
+    report->silence_seconds = (double)replay->silence_ns / NS_PER_SECOND;
     report->nodes_counted = n_nodes;
     add_calls(report, &counts, seconds);
     bool same_nodes = replay_metrics_ask(options, &after) == n_nodes && n_nodes > 0;
@@ -209,6 +252,7 @@ static int run_replay(const struct replay_options *options, struct source *sourc
     }
     report->options = options;
     report->keys = source->keys;
+    report->trace_requests = source->trace.n_requests;
     /* Another generated trace has other keys, which only a new load brings. */
     report->same_requests = options->source.trace != NULL ||
                             (source->from_trace && options->load == 0 && options->rounds > 1);
@@ -217,13 +261,20 @@ static int run_replay(const struct replay_options *options, struct source *sourc
     if (replay_metrics_ask(options, &hits) == 0) {
         replay_fail(&replay, options->http, "no node answers GET /metrics over HTTP/2");
     }
-    for (uint64_t round = 0; round < options->rounds && !atomic_load(&replay.failed); round++) {
+    struct replay_options done = *options;
+    for (done.rounds = 0; done.rounds < options->rounds && !atomic_load(&replay.failed);) {
         if (options->rounds > 1 && isatty(STDERR_FILENO) != 0) {
-            fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", round + 1, options->rounds);
+            fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", done.rounds + 1, options->rounds);
         }
-        run_round(&replay, round, report);
+        if (done.rounds == 1) {
+            catch_signals();
+        }
+        run_round(&replay, done.rounds, report);
+        done.rounds += !atomic_load(&replay.failed);
     }
-    if (!atomic_load(&replay.failed)) {
+    if (!atomic_load(&replay.failed) || atomic_load(&end_signal) != 0) {
+        report->options = &done;
+        report->interrupted = done.rounds < options->rounds;
         bool good = report->counts.wrong == 0 && report->counts.statuses[200] > 0;
         result = replay_report(report) == 0 && good ? 0 : 1;
     }
@@ -250,5 +301,9 @@ int replay_main(int argc, char **argv)
     }
     int result = pace_check(options.speed, source.timed) == 0 ? run_replay(&options, &source) : 2;
     source_close(&source);
+    if (atomic_load(&end_signal) != 0) {
+        signal(atomic_load(&end_signal), SIG_DFL);
+        raise(atomic_load(&end_signal));
+    }
     return result;
 }

@@ -9,7 +9,8 @@
 
 #include <inttypes.h>
 
-#define MIB 1048576.0
+#define MIB                  1048576.0
+#define SILENCE_SECONDS_TOLD 0.5
 
 static const char *const names[REPLAY_CALLS] = {"read", "write"};
 const double replay_quantiles[REPLAY_QUANTILES] = {0.5, 0.9, 0.99, 0.999};
@@ -101,7 +102,21 @@ json_t *replay_report_findings(const struct replay_report *report)
                     " requests failed. Rates and latencies leave them out.",
                     errors, errors + count_answered(&report->counts));
     }
+    if (errors > 0 && report->silence_seconds >= SILENCE_SECONDS_TOLD) {
+        results_say(findings,
+                    "No request succeeded for %.1f s in a row. The rates include that time.",
+                    report->silence_seconds);
+    }
+    if (report->counts.statuses[404] > report->counts.absent && report->options->load == 0) {
+        results_say(findings, "Keys were not found, because --load 0 did not write them.");
+    }
+    if (report->interrupted) {
+        results_say(findings,
+                    "A signal ended the replay. Only the %" PRIu64 " finished rounds count.",
+                    report->options->rounds);
+    }
     ranking_tell(findings, &cluster, 1, report->options->rounds);
+    source_tell_coverage(findings, report->trace_requests, report->sent_least, report->sent_most);
     return findings;
 }
 

@@ -10,8 +10,12 @@ struct replay_report {
     const struct replay_options *options;
     char load[512]; /* One line that describes it */
     uint64_t keys;
-    bool same_requests; /* In each round */
-    uint64_t seed;      /* Else: that of the first round */
+    bool same_requests;             /* In each round */
+    uint64_t seed;                  /* Else: that of the first round */
+    bool interrupted;               /* `options` has only the rounds that were finished */
+    uint64_t trace_requests;        /* 0 without a trace */
+    uint64_t sent_least, sent_most; /* In a round */
+    double silence_seconds;         /* Longest time without a good answer */
     struct replay_counts counts;
     double load_seconds; /* 0 if nothing was loaded */
     double seconds;

@@ -156,6 +156,9 @@ static void call_finish(struct call *call, int status)
     bool absent = status == 404 && call->op == 'r' && worker->replay->source->deletes;
 
     worker->n_under_way--;
+    if (status != 200 && !absent) {
+        atomic_fetch_add_explicit(&worker->replay->failures, 1, memory_order_relaxed);
+    }
     uint64_t completed =
         atomic_fetch_add_explicit(&worker->replay->completed, 1, memory_order_relaxed) + 1;
     if (completed == worker->replay->source->requests_max) {

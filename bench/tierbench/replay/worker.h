@@ -19,6 +19,8 @@ struct replay {
     _Atomic int phase;
     _Atomic bool failed;        /* A message is on stderr */
     _Atomic uint64_t completed; /* Calls with any outcome, for the progress */
+    _Atomic uint64_t failures;  /* Those of them that failed */
+    uint64_t silence_ns; /* Longest time of the measurement without a good answer; main thread */
 };
 
 struct replay_worker;

@@ -5,6 +5,7 @@
 
 #include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
+#include "tierbench/trace/caveats.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -350,16 +351,7 @@ json_t *simulate_warnings(const struct study *study)
                         capacity);
         }
     }
-    if (trace->n_clock_resets > 0) {
-        results_say(warnings,
-                    "The trace's clock steps back in %" PRIu64 " place%s, and time goes on from "
-                    "there. Joined files or a wrong timestamp cause this.",
-                    trace->n_clock_resets, trace->n_clock_resets > 1 ? "s" : "");
-    }
-    if (trace->traits.unused_columns[0] != '\0') {
-        results_say(warnings, "These columns are not used: %s. --columns can name them.",
-                    trace->traits.unused_columns);
-    }
+    trace_tell_caveats(trace, warnings);
     if (!study->options->ignores_given && (study->ignores & SIMULATE_DELETES) != 0 &&
         trace->n_accesses < trace->n_requests && study->options->format == SIMULATE_CSV) {
         results_say(warnings, "Deletes in a plain trace are skipped; --ignore none applies them.");

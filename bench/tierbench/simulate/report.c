@@ -61,8 +61,11 @@ int simulate_table(const void *context, FILE *out)
 
     text_format(name, sizeof(name), "%s", study->name);
     text_make_printable(name);
-    fprintf(out, "%s: %" PRIu64 " accesses, %" PRIu64 " keys, %" PRIu64 " bytes in all", name,
-            trace->n_accesses, trace->n_keys, trace->unique_bytes);
+    fprintf(out, "%s: %" PRIu64 " accesses, %" PRIu64 " keys", name, trace->n_accesses,
+            trace->n_keys);
+    if (trace->traits.sizes) {
+        fprintf(out, ", %" PRIu64 " bytes in all", trace->unique_bytes);
+    }
     if (study->options->trace != NULL && !trace->traits.plain) {
         fprintf(out, "; format %s", trace->traits.format);
     }

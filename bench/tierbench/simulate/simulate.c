@@ -3,7 +3,7 @@
 
 #include "tierbench/base/output.h"
 #include "tierbench/base/plot.h"
-#include "tierbench/base/text.h"
+#include "tierbench/base/results.h"
 #include "tierbench/page/page.h"
 #include "tierbench/simulate/export.h"
 #include "tierbench/simulate/findings.h"
@@ -18,19 +18,6 @@ static int check_files(const struct simulate_options *options)
         return -1;
     }
     return options->plot != NULL ? plot_check(options->plot) : 0;
-}
-
-static void warn(const struct study *study)
-{
-    json_t *warnings = simulate_warnings(study);
-
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        char text[512];
-        text_format(text, sizeof(text), "%s", json_string_value(json_array_get(warnings, i)));
-        text_make_printable(text);
-        fprintf(stderr, "tierbench: %s\n", text);
-    }
-    json_decref(warnings);
 }
 
 /* Writes each report, also if another one fails. */
@@ -71,7 +58,7 @@ int simulate_main(int argc, char **argv)
     }
     int error = study_run(&study, &options);
     if (error == 0) {
-        warn(&study);
+        results_warn(simulate_warnings(&study));
         error = write_reports(&study);
     }
     study_close(&study);

@@ -105,6 +105,8 @@ static int take_other_line(struct parser *parser)
         /* A head that is cut itself is followed by the next one. */
         return text_begins(next, MAGIC) ? 0 : take_head(parser, magic);
     }
+    parser->traits.n_gaps +=
+        text_begins(line, "# lost ") || text_begins(line, "# the file has reached");
     if (line.bytes[0] == '#' || text_begins(next, "#") || next.length == 0) {
         return 0;
     }

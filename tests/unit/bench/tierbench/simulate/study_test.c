@@ -194,11 +194,12 @@ static void capacities_are_scaled_to_a_sample_of_the_keys(void **state)
 {
     whole_file_write_text(path, "# tierkv access trace 1 sample=0.01\ntime_us,key,size,op,ttl\n"
                                 "1,00000000000000aa,5,r,0\n2,00000000000000bb,5,r,0\n"
-                                "3,00000000000000aa,5,r,0\n");
+                                "# lost 7 requests\n3,00000000000000aa,5,r,0\n");
     simulate(path, "--policies=lru", "--capacities=100,100%");
     assert_int_equal(count_of("misses"), 3);
     assert_int_equal(json_integer_value(member_of(1, "capacity")), 200);
     assert_int_equal(json_integer_value(member_of(1, "misses")), 2);
+    assert_says("findings", "The trace is not complete");
 }
 
 static void a_capacity_beyond_the_trace_is_named(void **state)

@@ -42,7 +42,7 @@ static void each_key_of_a_command_is_a_request(void **state)
                     "redis: A w 5 ~, A r, B w 3 ~, B r, C w 1 ~, D w ~");
     assert_commands("getdel a\nrename a b\nblpop a b 5\nzunionstore c 2 a b weights 1 2\n"
                     "xread count 1 streams a b 0 $",
-                    "redis: A r, A d, A d, B w, A w, B w, C w, A r, B r, A r, B r");
+                    "redis: A r, A d, A d, B w, A w ~, B w ~, C w, A r, B r, A r, B r");
 }
 
 static void commands_without_keys_are_skipped(void **state)

@@ -1,0 +1,24 @@
+/* See caveats.h. */
+#include "tierbench/trace/caveats.h"
+
+#include "tierbench/base/results.h"
+
+#include <inttypes.h>
+
+void trace_tell_caveats(const struct trace *trace, json_t *sentences)
+{
+    if (trace->traits.n_gaps > 0) {
+        results_say(sentences, "The trace is not complete: the node noted that requests are "
+                               "missing. Its lines that begin with # tell where.");
+    }
+    if (trace->n_clock_resets > 0) {
+        results_say(sentences,
+                    "The trace's clock steps back in %" PRIu64 " place%s, and time goes on from "
+                    "there. Joined files or a wrong timestamp cause this.",
+                    trace->n_clock_resets, trace->n_clock_resets > 1 ? "s" : "");
+    }
+    if (trace->traits.unused_columns[0] != '\0') {
+        results_say(sentences, "These columns are not used: %s. --columns can name them.",
+                    trace->traits.unused_columns);
+    }
+}

@@ -1,0 +1,12 @@
+/* What a user should know about a trace before trusting figures that come from it. */
+#ifndef TIERKV_BENCH_TIERBENCH_TRACE_CAVEATS_H
+#define TIERKV_BENCH_TIERBENCH_TRACE_CAVEATS_H
+
+#include "tierbench/trace/trace.h"
+
+#include <jansson.h>
+
+/* Appends a sentence each for gaps, a clock that steps back, and columns that are not used. */
+void trace_tell_caveats(const struct trace *trace, json_t *sentences);
+
+#endif
