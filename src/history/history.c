@@ -109,7 +109,8 @@ static void settle(struct history *history, int error)
     if (history->trouble != error) {
         log_warning("history not written: it tries again every 10 s",
                     LOG_TEXT("directory", history->options.directory),
-                    LOG_TEXT("cause", error == -EBADMSG  ? "damaged"
+                    LOG_TEXT("cause", error == -EBADMSG
+                                          ? "damaged, or so late that the log has dropped entries"
                                       : error == -ENOSPC ? "its disk is short of space, which "
                                                            "writes need (disk_free_bytes_min)"
                                                          : strerror(-error)));
