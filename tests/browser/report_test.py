@@ -70,7 +70,8 @@ class ReportTest(unittest.TestCase):
     def measure(self, *arguments: str | Path) -> Any:
         """Also checks what the page must say of every command."""
         results = json.loads(self.show(*arguments, "--format", "json"))
-        self.assertEqual(self.texts("#findings li"), results["findings"])
+        self.assertEqual(self.texts("#findings li"),
+                         [finding.replace(" us", " µs") for finding in results["findings"]])
         self.assertEqual(self.texts("#method code"), [results["about"]["command_line"]])
         about = dict(zip(self.texts("#method dt"), self.texts("#method dd")))
         self.assertEqual(about["Version"], results["about"]["version"])
@@ -272,6 +273,14 @@ class ReportTest(unittest.TestCase):
                               stdout=subprocess.PIPE, check=True).stdout
         self.assertGreater(sum(grey) / len(grey), 200)
         self.assertGreater(sum(pixel < 100 for pixel in grey), 500)
+
+    def test_print_fills_the_first_page(self) -> None:
+        results = samples.run(["lru", "sieve", "arc", "twoq", "slru"], 3)
+        results["findings"] = ["A finding."] * 5
+        self.draw(results)
+        first = subprocess.run(["pdftotext", "-raw", "-l", "1", "-", "-"], input=self.browser.pdf(),
+                               stdout=subprocess.PIPE, check=True).stdout.decode()
+        self.assertIn("Figure 1.", first)
 
     def test_the_page_reads_without_javascript(self) -> None:
         self.browser.call("Emulation.setScriptExecutionDisabled", value=True)

@@ -6,33 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A line does not break between a number and its percent sign. */
-static void write_sentence(struct page *page, const char *text)
-{
-    char *copy = strdup(text), *rest = copy;
-
-    if (copy == NULL) {
-        page->out_of_memory = true;
-        return;
-    }
-    fputs("<li>", page->out);
-    for (char *blank; (blank = strstr(rest, " %")) != NULL; rest = blank + 1) {
-        *blank = '\0';
-        html_text(page, rest);
-        fputs("<span class=\"tie\"> </span>", page->out);
-    }
-    html_text(page, rest);
-    fputs("</li>\n", page->out);
-    free(copy);
-}
-
 static void write_sentences(struct page *page, const json_t *sentences)
 {
     fputs("<ul>\n", page->out);
     for (size_t i = 0; i < json_array_size(sentences); i++) {
         const char *sentence = json_string_value(json_array_get(sentences, i));
         if (sentence != NULL) {
-            write_sentence(page, sentence);
+            fputs("<li>", page->out);
+            html_sentence(page, sentence);
+            fputs("</li>\n", page->out);
         }
     }
     fputs("</ul>\n", page->out);

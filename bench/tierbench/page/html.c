@@ -1,6 +1,7 @@
 /* See html.h. Errors of the stream are found once, when the page is complete. */
 #include "tierbench/page/html.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,6 +40,29 @@ void html_text(struct page *page, const char *text)
             fputc(*text++, page->out);
         }
     }
+}
+
+void html_sentence(struct page *page, const char *text)
+{
+    char *copy = strdup(text), *rest = copy;
+
+    if (copy == NULL) {
+        page->out_of_memory = true;
+        return;
+    }
+    for (char *blank = copy; (blank = strchr(blank, ' ')) != NULL; blank++) {
+        bool micro = blank > copy && isdigit((unsigned char)blank[-1]) != 0 &&
+                     strncmp(blank, " us", strlen(" us")) == 0 &&
+                     isalnum((unsigned char)blank[strlen(" us")]) == 0;
+        if (micro || blank[1] == '%') {
+            *blank = '\0';
+            html_text(page, rest);
+            fprintf(page->out, "<span class=\"tie\"> </span>%s", micro ? "µ" : "");
+            rest = blank + (micro ? strlen(" u") : 1);
+        }
+    }
+    html_text(page, rest);
+    free(copy);
 }
 
 void html_element(struct page *page, const char *tag, const char *text)

@@ -20,6 +20,10 @@ void *html_allocate(struct page *page, size_t n, size_t size);
  * become U+FFFD, also those that change the direction of writing. */
 void html_text(struct page *page, const char *text);
 
+/* The same for a sentence of the results. After a number, "us" becomes µs, and a line does not
+ * break before that unit or a percent sign. */
+void html_sentence(struct page *page, const char *text);
+
 /* Writes <tag>text</tag>. `tag` may go on with attributes. */
 void html_element(struct page *page, const char *tag, const char *text);
 

@@ -6,6 +6,7 @@
 #include "tierbench/page/about.h"
 #include "tierbench/page/command/command.h"
 #include "tierbench/page/member.h"
+#include "tierbench/page/replace.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -62,6 +63,9 @@ int page_check(const char *path)
     struct stat status;
     char folder[PATH_MAX];
 
+    if (strcmp(path, "-") == 0) {
+        return refuse(path, "give the name of a file, or /dev/stdout");
+    }
     if (stat(path, &status) == 0) {
         if (S_ISDIR(status.st_mode)) {
             return refuse(path, strerror(EISDIR));
@@ -122,20 +126,6 @@ static void write_document(struct page *page, const struct command *command, con
     fprintf(page->out, "</main><script>%s</script></body></html>\n", page_js);
 }
 
-static int save(const char *path, const char *text, size_t size)
-{
-    FILE *file = fopen(path, "we");
-
-    if (file == NULL) {
-        return refuse(path, strerror(errno));
-    }
-    int error = fwrite(text, 1, size, file) == size ? 0 : errno;
-    if (fclose(file) != 0 && error == 0) {
-        error = errno;
-    }
-    return error == 0 ? 0 : refuse(path, strerror(error));
-}
-
 int page_write(const json_t *results, const char *path)
 {
     const struct command *command = command_of(results);
@@ -152,7 +142,7 @@ int page_write(const json_t *results, const char *path)
     write_document(&page, command, results);
     page.out_of_memory |= ferror(page.out) != 0;
     page.out_of_memory |= fclose(page.out) != 0;
-    int error = page.out_of_memory ? refuse(path, strerror(ENOMEM)) : save(path, text, size);
+    int error = page.out_of_memory ? ENOMEM : replace_file(path, text, size);
     free(text);
-    return error;
+    return error == 0 ? 0 : refuse(path, strerror(error));
 }

@@ -89,7 +89,8 @@ int page_main(int argc, char **argv)
         fputs(table.usage, stderr);
         return 2;
     }
-    if (output_check_apart((const char *const[]){path, options.report}, 1, 2) != 0) {
+    if (output_check_apart((const char *const[]){path, options.report}, 1, 2) != 0 ||
+        page_check(options.report) != 0) {
         return 2;
     }
     json_t *results = load(path);

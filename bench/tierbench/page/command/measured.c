@@ -158,11 +158,31 @@ static const json_t *rounds_of(const json_t *owner, enum figure_id id)
 }
 
 /* A load may have no reads, or no writes. */
-static size_t count_rounds(const json_t *owner)
+size_t measured_rounds(const json_t *owner)
 {
     size_t n = json_array_size(rounds_of(owner, FIGURE_reads_per_second));
 
     return n > 0 ? n : json_array_size(rounds_of(owner, FIGURE_writes_per_second));
+}
+
+/* A round without reads has no value for their shares and latencies; likewise for writes. */
+static double value_in_round(const json_t *owner, enum figure_id id, size_t round)
+{
+    const json_t *values = rounds_of(owner, id);
+    bool of_writes = id == FIGURE_write_p99_us || id == FIGURE_write_amplification;
+    const json_t *rates =
+        rounds_of(owner, of_writes ? FIGURE_writes_per_second : FIGURE_reads_per_second);
+    size_t place = 0;
+
+    if (json_array_size(values) >= json_array_size(rates)) {
+        return member_value(json_array_get(values, round));
+    }
+    for (size_t i = 0; i < round; i++) {
+        place += member_value(json_array_get(rates, i)) > 0;
+    }
+    return member_value(json_array_get(rates, round)) > 0
+               ? member_value(json_array_get(values, place))
+               : NAN;
 }
 
 static void draw_panel(struct page *page, const json_t *const *owners, size_t n, enum figure_id id,
@@ -171,17 +191,17 @@ static void draw_panel(struct page *page, const json_t *const *owners, size_t n,
     static const char *const directions[] = {[BETTER_LOWER] = "Lower is better",
                                              [BETTER_HIGHER] = "Higher is better",
                                              [BETTER_NEITHER] = ""};
-    const json_t *rounds = n == 1 ? rounds_of(owners[0], id) : NULL;
+    size_t rounds = n == 1 ? measured_rounds(owners[0]) : 0;
     enum number_unit unit = measured_unit(id);
     struct dot_row rows[LINES_MAX];
     char names[ROUNDS_DRAWN_MAX][16];
     struct dots chart = {figures[id].words, axis_make(directions[figures[id].better], unit, false),
                          rows, .bars = !intervals};
 
-    for (size_t i = 0; i < json_array_size(rounds) && i < ROUNDS_DRAWN_MAX; i++) {
+    for (size_t i = 0; i < rounds && i < ROUNDS_DRAWN_MAX; i++) {
         snprintf(names[i], sizeof(names[i]), "round %zu", i + 1);
         rows[chart.n++] = dots_row(names[i], svg_style_of(0),
-                                   estimate_exact(member_value(json_array_get(rounds, i))), unit);
+                                   estimate_exact(value_in_round(owners[0], id, i)), unit);
     }
     for (size_t i = 0; i < n; i++) {
         rows[chart.n++] = dots_row(n == 1 ? "mean" : member_text(owners[i], "policy"),
@@ -203,13 +223,12 @@ static void write_rounds(struct page *page, const json_t *owner)
             table_column(&table, measured_name(*id).text, measured_unit(*id));
         }
     }
-    for (size_t i = 0; i < count_rounds(owner); i++) {
+    for (size_t i = 0; i < measured_rounds(owner); i++) {
         table_row(&table);
         table_number(&table, (double)i + 1, NUMBER_COUNT);
         for (const enum figure_id *id = main_figures; *id != FIGURES_N; id++) {
             if (rounds_of(owner, *id) != NULL) {
-                table_number(&table, member_value(json_array_get(rounds_of(owner, *id), i)),
-                             measured_unit(*id));
+                table_number(&table, value_in_round(owner, *id, i), measured_unit(*id));
             }
         }
     }
@@ -218,7 +237,7 @@ static void write_rounds(struct page *page, const json_t *owner)
 
 void measured_comparison(struct page *page, const json_t *const *owners, size_t n)
 {
-    bool intervals = count_rounds(owners[0]) > 1;
+    bool intervals = measured_rounds(owners[0]) > 1;
 
     if ((n == 1 && !intervals) ||
         !(any_has(owners, n, FIGURE_reads_per_second) || any_has(owners, n, FIGURE_write_p99_us))) {
@@ -263,7 +282,7 @@ static void write_latency_table(struct page *page, const struct measured_latency
         table_text_column(&table, "Call");
     }
     table_text_column(&table, latencies[0].group != NULL ? "Policy" : "Call");
-    table_column(&table, "Calls", NUMBER_COUNT);
+    table_column(&table, "Calls per round", NUMBER_COUNT);
     table_column(&table, "mean", NUMBER_MICROSECONDS);
     for (size_t q = 0; q < QUANTILES; q++) {
         table_column(&table, quantile_names[q], NUMBER_MICROSECONDS);

@@ -34,4 +34,7 @@ struct measured_latency {
 void measured_latencies(struct page *page, const struct measured_latency *latencies, size_t n,
                         const char *title);
 
+/* Returns 0 if the results do not tell. */
+size_t measured_rounds(const json_t *owner);
+
 #endif

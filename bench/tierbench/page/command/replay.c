@@ -20,6 +20,11 @@ static void write_facts(struct page *page, const json_t *results)
 {
     html_facts_begin(page);
     html_fact(page, "Level of reads", member_text(results, "level"));
+    if (measured_rounds(results) > 1) {
+        char text[64];
+        snprintf(text, sizeof(text), "means of %zu rounds", measured_rounds(results));
+        html_fact(page, "Counts", text);
+    }
     member_fact(page, "Duration", results, "seconds", NUMBER_SECONDS);
     member_fact(page, "Reads", json_object_get(results, "read"), "answered", NUMBER_COUNT);
     member_fact(page, "Writes", json_object_get(results, "write"), "answered", NUMBER_COUNT);
@@ -131,9 +136,10 @@ static void draw_tier_latencies(struct page *page, const json_t *by_tier)
     }
 }
 
-static void write_statuses(struct page *page, json_t *statuses)
+static void write_statuses(struct page *page, json_t *statuses, bool means)
 {
-    struct table table = table_begin(page, "Answers", false);
+    struct table table =
+        table_begin(page, means ? "Answers, as means of the rounds" : "Answers", false);
 
     table_text_column(&table, "HTTP status");
     table_column(&table, "Answers", NUMBER_COUNT);
@@ -160,5 +166,5 @@ void page_of_replay(struct page *page, const json_t *results)
     draw_rate(page, json_object_get(results, "series"));
     measured_comparison(page, &results, 1);
     measured_tables(page, &results, 1);
-    write_statuses(page, json_object_get(results, "statuses"));
+    write_statuses(page, json_object_get(results, "statuses"), measured_rounds(results) > 1);
 }

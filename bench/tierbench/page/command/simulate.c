@@ -291,10 +291,14 @@ static void write_grid(struct page *page, const struct grid *grid)
     struct lines *objects = curves_of(page, grid, "miss_ratio", "Miss ratio");
     struct lines *bytes =
         sizes_differ(grid) ? curves_of(page, grid, "byte_miss_ratio", "Byte miss ratio") : NULL;
+    bool sized = grid->unit != NUMBER_BYTES &&
+                 member_number(grid->root, "unique_bytes") > member_number(grid->root, "keys");
+    char explanation[192];
 
-    draw_by_capacity(
-        page, grid, objects, "Miss ratio by objects",
-        "The share of accesses that do not find their key in the cache. Lower is better.");
+    text_format(explanation, sizeof(explanation),
+                "The share of accesses that do not find their key in the cache. Lower is better.%s",
+                sized ? " For capacities in bytes, simulate with --by bytes." : "");
+    draw_by_capacity(page, grid, objects, "Miss ratio by objects", explanation);
     if (grid->n_policies > 1) {
         draw_changes(page, grid);
     }

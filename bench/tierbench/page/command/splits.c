@@ -106,7 +106,7 @@ static void spell_out_split(struct page *page, const char *opening, const json_t
 {
     fprintf(page->out,
             "%s <b>%s memory, %s SSD and %s disk</b>. It costs %s a month, and a mean "
-            "read takes %s. ",
+            "read takes an estimated %s. ",
             opening, amount_of(split, "hot_bytes").text, amount_of(split, "warm_bytes").text,
             amount_of(split, "cold_bytes").text,
             number_text(member_number(split, "cost"), NUMBER_PLAIN).text,
@@ -130,6 +130,15 @@ static void spell_out(struct page *page, const json_t *splits)
     if (!isnan(in_memory)) {
         fprintf(page->out, "All data in memory would cost %s.",
                 number_text(in_memory, NUMBER_PLAIN).text);
+    }
+    if (member_number(splits, "sample_share") < 1) {
+        fputs(" Sizes and costs are for all keys, not only for the sample.", page->out);
+    }
+    const json_t *doubts = json_object_get(splits, "doubts");
+    for (size_t i = 0; i < json_array_size(doubts); i++) {
+        const char *doubt = json_string_value(json_array_get(doubts, i));
+        fputc(' ', page->out);
+        html_sentence(page, doubt != NULL ? doubt : "");
     }
     fputs("</p>\n", page->out);
 }
@@ -170,11 +179,13 @@ static void write_table(struct page *page, const json_t *const *policies, size_t
 
 static void draw(struct page *page, struct lines *chart, const json_t *const *policies, size_t n)
 {
-    html_figure_begin(page, "Cost against latency",
-                      "Each point is a split of the data over memory, SSD and disk. On the "
-                      "frontier no other split is "
-                      "both cheaper and faster. The points come from the measured latencies and "
-                      "the simulated miss ratios.");
+    html_figure_begin(
+        page, "Cost against latency",
+        "Each point is a split of the data over memory, SSD and disk. On the "
+        "frontier no other split is "
+        "both cheaper and faster. Only this run is measured; the other "
+        "points are estimates. The costs are those of the tiers. Unlike the cost in the "
+        "other figures and tables, they leave out the engine's fixed memory.");
     if (n == 1) {
         lines_draw(page, chart, false);
         spell_out(page, splits_of(policies[0]));

@@ -5,6 +5,7 @@
 #include "tierbench/base/text.h"
 #include "tierbench/page/chart/axis.h"
 #include "tierbench/page/chart/svg.h"
+#include "tierbench/page/command/measured.h"
 #include "tierbench/page/member.h"
 #include "tierbench/page/table.h"
 
@@ -279,6 +280,9 @@ void timeline_figure(struct page *page, const json_t *const *owners, size_t n,
     }
     if (n_drawn > 0) {
         write_figure(page, all, n_drawn, &kinds[kind]);
+    } else if (sampled && kind == TIMELINE_SHARES && measured_rounds(owners[0]) > 1) {
+        html_remark(page, "No tier answered a read in the first round, from which the samples "
+                          "over time come.");
     } else if (sampled) {
         html_remark(page, kinds[kind].nothing);
     }

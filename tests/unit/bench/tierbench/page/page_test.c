@@ -7,9 +7,12 @@
 #include "lib/whole_file.h"
 #include "tierbench/page/page.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define TIMEOUT_MS 120000
@@ -131,6 +134,7 @@ static void the_check_changes_nothing_and_refuses_what_cannot_be_written(void **
     assert_int_equal(page_check(in_folder(path, "missing/")), -1);
     assert_int_equal(page_check(temp_folder), -1);
     assert_int_equal(page_check(""), -1);
+    assert_int_equal(page_check("-"), -1);
 }
 
 static void a_full_disk_is_an_error(void **state)
@@ -139,6 +143,63 @@ static void a_full_disk_is_an_error(void **state)
 
     assert_int_equal(page_write(results, "/dev/full"), -1);
     json_decref(results);
+}
+
+static void a_page_replaces_the_old_one_whole_or_not_at_all(void **state)
+{
+    json_t *results = parse(samples[0]);
+    char path[PATH_BYTES], link_path[PATH_BYTES];
+    struct rlimit former;
+    struct stat status;
+    glob_t found;
+
+    whole_file_write_text(in_folder(path, "page.html"), "old");
+    assert_int_equal(chmod(path, 0640), 0);
+    assert_int_equal(symlink("page.html", in_folder(link_path, "link.html")), 0);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &former), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){4096, former.rlim_max}), 0);
+    int error = page_write(results, link_path);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &former), 0);
+    clearerr(stderr); /* It may be a file beyond the limit */
+    assert_int_equal(error, -1);
+    char *text = whole_file_read(path, NULL);
+    assert_string_equal(text, "old");
+    free(text);
+    assert_int_equal(page_write(results, link_path), 0);
+    assert_true(lstat(link_path, &status) == 0 && S_ISLNK(status.st_mode));
+    assert_true(stat(path, &status) == 0 && status.st_size > 4096);
+    assert_int_equal(status.st_mode & 0777, 0640);
+    assert_int_equal(glob(in_folder(path, ".[!.]*"), 0, NULL, &found), GLOB_NOMATCH);
+    json_decref(results);
+}
+
+static void assert_page_has(const char *quoted, const char *part)
+{
+    json_t *results = parse(quoted);
+    char path[PATH_BYTES];
+
+    assert_int_equal(page_write(results, in_folder(path, "page.html")), 0);
+    char *text = whole_file_read(path, NULL);
+    if (strstr(text, part) == NULL) {
+        fail_msg("no \"%s\" on the page of %s", part, quoted);
+    }
+    free(text);
+    json_decref(results);
+}
+
+static void the_page_says_what_its_numbers_are(void **state)
+{
+    assert_page_has("{'results':[],'findings':['2 users, 3 us.']}",
+                    "2 users, 3<span class=\"tie\"> </span>µs.");
+    assert_page_has("{'keys':2,'unique_bytes':99,'results':[" RESULT("lru", "1") "]}",
+                    "--by bytes");
+    assert_page_has(samples[2], "means of 2 rounds");
+    assert_page_has("{'policies':[{'splits':{'cheapest':" SPLIT("1") ",'doubts':['<Why>']}}]}",
+                    " &#60;Why&#62;</p>");
+#define LATE_READS                                                                                 \
+    "{'policies':[{'series':[{'seconds':1}],'intervals':{'reads_per_second':{'mean':1,'values':["  \
+    "0,2]},'share_hot':{'mean':0.5,'values':[0.5]}}}]}"
+    assert_page_has(LATE_READS, "No tier answered a read in the first round");
 }
 
 static void assert_refused(const char *results, const char *page, const char *message)
@@ -168,6 +229,7 @@ static void the_command_names_what_is_wrong_with_saved_results(void **state)
     assert_refused(results, page, "no results of tierbench");
     whole_file_write_text(results, "{\"results\": []}");
     assert_refused(results, results, "would overwrite the input");
+    assert_refused(results, "-", "give the name of a file");
     assert_int_equal(access(page, F_OK), -1);
 }
 
@@ -177,6 +239,8 @@ int main(void)
         IN_FOLDER(damaged_results_give_a_page_with_real_numbers),
         IN_FOLDER(the_check_changes_nothing_and_refuses_what_cannot_be_written),
         cmocka_unit_test(a_full_disk_is_an_error),
+        IN_FOLDER(a_page_replaces_the_old_one_whole_or_not_at_all),
+        IN_FOLDER(the_page_says_what_its_numbers_are),
         IN_FOLDER(the_command_names_what_is_wrong_with_saved_results),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
