@@ -446,6 +446,69 @@ static void a_signal_is_named_with_its_policy_which_then_leaves_the_rounds(void 
     free(text);
 }
 
+/* The fourth process belongs to the second policy of the second round. */
+static void an_interrupted_run_reports_on_its_whole_rounds(void **state)
+{
+    char log_path[PATH_BYTES];
+    const char *const arguments[] = {
+        TIERBENCH_PATH, "run",        "--dir",         data_dir,
+        "--keys=100",   "--warmup=0", "--seconds=0.2", "--policy=lru,sieve",
+        "--rounds=100", NULL};
+    pid_t child = 0;
+
+    snprintf(log_path, sizeof(log_path), "%s/log", temp_folder);
+    pid_t pid = process_start(arguments, log_path);
+    for (size_t i = 0; i < 4; i++) {
+        child = next_child_of(pid, child);
+    }
+    assert_int_equal(kill(pid, SIGINT), 0);
+    assert_int_equal(process_wait(pid, TIMEOUT_MS), 128 + SIGINT);
+    char *text = whole_file_read(log_path, NULL);
+    assert_contains(text, "The run was interrupted. These results cover ");
+    assert_contains(text, "hot share");
+    assert_null(strstr(text, "failed"));
+    assert_int_equal(count_paths("*"), 0);
+    free(text);
+}
+
+static void the_findings_tell_how_little_of_a_trace_was_played(void **state)
+{
+    char path[PATH_BYTES];
+
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    whole_file_write_text(path, "a 20 w\nb 20 w\na 20 r\nb 20 r\n");
+    struct process_result result =
+        tierbench("run", "--dir", data_dir, "--requests=2", "--policy=lru,arc", path, NULL);
+    assert_contains(result.output, "only the first 50 % of the trace");
+    assert_contains(result.output, "lru answered no read in 1 of 1 rounds");
+    assert_contains(result.output, "\nlru                 0        -        -        -");
+    assert_contains(result.output, "The cheapest split is not known");
+    assert_null(strstr(result.output, "times as much"));
+    process_result_free(&result);
+}
+
+/* No read takes a second, so that the answer does not depend on the machine's speed. */
+static void the_answer_comes_first_and_is_for_all_keys_of_a_sample(void **state)
+{
+    char path[PATH_BYTES];
+
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    FILE *file = fopen(path, "we");
+    assert_non_null(file);
+    fputs("# tierkv access trace 1 sample=0.01\ntime_us,key,size,op,ttl\n", file);
+    for (unsigned i = 0; i < 2000; i++) {
+        fprintf(file, "%u,%016x,2000,r,0\n", i, i / 2);
+    }
+    assert_int_equal(fclose(file), 0);
+    json_t *root =
+        results_of(tierbench("run", "--dir", data_dir, "--format=json", "--requests=2000",
+                             "--hot-bytes=1MiB", "--target-us=1e9", path, NULL));
+    const char *first = json_string_value(json_array_get(json_object_get(root, "findings"), 0));
+    assert_contains(first, "is an estimated 100 MiB of memory");
+    assert_contains(first, "for all keys");
+    json_decref(root);
+}
+
 /* The third request is due only after days. */
 static void with_a_speed_no_request_comes_before_its_time(void **state)
 {
@@ -486,6 +549,9 @@ int main(void)
         TEST(table_and_csv_have_the_intervals),
         TEST(a_run_of_one_sample_has_a_page_splits_and_a_line),
         TEST(a_signal_is_named_with_its_policy_which_then_leaves_the_rounds),
+        TEST(an_interrupted_run_reports_on_its_whole_rounds),
+        TEST(the_findings_tell_how_little_of_a_trace_was_played),
+        TEST(the_answer_comes_first_and_is_for_all_keys_of_a_sample),
         TEST(with_a_speed_no_request_comes_before_its_time),
     };
 

@@ -27,6 +27,9 @@ _Static_assert(SAMPLES_MAX < 1u << (TIERS_COST_POINTS_MAX - 2),
  * node of the policy. */
 #define MEMORY_OVERHEAD_BYTES (sizeof(struct tiers_record) + sizeof(struct tiers_record_tail) + 48)
 
+/* What LMDB needs at least for a key, its metadata and its pointer. */
+#define INDEX_BYTES_PER_KEY 88
+
 static double memory_bytes_all(const struct source *source)
 {
     return (double)source_value_bytes_all(source) +
@@ -40,6 +43,8 @@ void run_cost(const struct run_options *options, const struct source *source,
 
     ret_cost->memory_bytes = memory_bytes_all(source);
     ret_cost->memory = ret_cost->memory_bytes / GB_BYTES * prices->memory;
+    ret_cost->fixed_bytes = fmax((double)result->memory_bytes - (double)result->after.hot_bytes, 0);
+    ret_cost->fixed = ret_cost->fixed_bytes / GB_BYTES * prices->memory;
     ret_cost->tiered = ((double)result->memory_bytes * prices->memory +
                         (double)result->after.warm_used_bytes * prices->ssd +
                         (double)result->after.cold_bytes * prices->hdd) /
@@ -169,7 +174,7 @@ int run_cost_model(const struct run_options *options, struct source *source, con
     struct tiers_cost_input model = {.hot_bytes_min = 1 << 20,
                                      .memory_bytes = memory_bytes_all(source),
                                      .data_bytes = (double)source_value_bytes_all(source),
-                                     .index_bytes = (double)source->keys * MEMORY_OVERHEAD_BYTES};
+                                     .index_bytes = (double)source->keys * INDEX_BYTES_PER_KEY};
     int error = sample_requests(source, options->source.seed, &trace);
 
     if (error == 0) {

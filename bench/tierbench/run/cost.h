@@ -8,6 +8,8 @@ struct run_cost {
     double tiered; /* For the memory, SSD and HDD that the run used */
     double memory; /* With all data in memory, in a store with the same overhead */
     double memory_bytes;
+    double fixed; /* The part of `tiered` for memory beside the hot tier. `memory` lacks it */
+    double fixed_bytes;
 };
 
 /* `result` must be complete. The currency is that of the prices. */

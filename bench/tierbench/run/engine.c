@@ -331,6 +331,7 @@ bool run_engine(const struct run_options *options, struct source *source, const 
     struct process_usage at_start;
 
     snprintf(result->policy, sizeof(result->policy), "%s", policy);
+    result->sample_share = source->from_trace ? source->trace.traits.sample_share : 1;
     process_usage(&at_start);
     run.value = malloc(source_value_bytes_max(source));
     if (run.value == NULL) {

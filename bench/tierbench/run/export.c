@@ -4,7 +4,7 @@
 #include "tierbench/run/report.h"
 
 #include "tierbench/base/results.h"
-#include "tierbench/run/splits.h"
+#include "tierbench/run/advice.h"
 
 #include <inttypes.h>
 
@@ -218,15 +218,15 @@ static json_t *json_of_series(const struct run_result *result)
     return array;
 }
 
-static json_t *json_of_curve(const struct tiers_cost_curve *curve)
+static json_t *json_of_curve(const struct tiers_cost_curve *curve, double sample_share)
 {
     json_t *array = json_array();
     int error = 0;
 
     for (size_t i = 0; i < curve->n; i++) {
-        error |=
-            json_array_append_new(array, json_pack("{s:f, s:f}", "bytes", curve->points[i].bytes,
-                                                   "miss_ratio", 1 - curve->points[i].share));
+        error |= json_array_append_new(array, json_pack("{s:f, s:f}", "bytes",
+                                                        curve->points[i].bytes / sample_share,
+                                                        "miss_ratio", 1 - curve->points[i].share));
     }
     return results_unless(error, array);
 }
@@ -239,18 +239,21 @@ static json_t *json_of_split(const struct tiers_cost_split *split)
                      "share_warm", split->share_warm, "share_cold", split->share_cold);
 }
 
-static json_t *json_of_splits(const struct run_splits *splits)
+static json_t *json_of_splits(const struct run_outcome *outcome, const struct run_splits *splits)
 {
-    json_t *frontier = json_array();
+    json_t *frontier = json_array(), *doubts = json_array();
     int error = 0;
 
     for (size_t i = 0; i < splits->n_frontier; i++) {
         error |= json_array_append_new(frontier, json_of_split(&splits->frontier[i]));
     }
-    return json_pack("{s:o, s:o, s:o, s:f, s:b, s:f}", "frontier", results_unless(error, frontier),
-                     "measured", json_of_split(&splits->measured), "cheapest",
-                     json_of_split(&splits->cheapest), "target_us", splits->target_us, "feasible",
-                     (int)splits->cheapest.feasible, "memory_cost", splits->memory_cost);
+    run_advice_doubts(doubts, outcome, splits);
+    return json_pack("{s:o, s:o, s:o, s:f, s:b, s:f, s:f, s:f, s:o}", "frontier",
+                     results_unless(error, frontier), "measured", json_of_split(&splits->measured),
+                     "cheapest", json_of_split(&splits->cheapest), "target_us", splits->target_us,
+                     "feasible", (int)splits->cheapest.feasible, "memory_cost", splits->memory_cost,
+                     "predicted_us", splits->predicted_us, "sample_share",
+                     outcome->rounds[0]->sample_share, "doubts", doubts);
 }
 
 static json_t *json_of_outcome(const struct run_report *report, const struct run_outcome *outcome)
@@ -271,12 +274,13 @@ static json_t *json_of_outcome(const struct run_report *report, const struct run
     error |= json_object_set_new(object, "series", json_of_series(first));
     error |= json_object_set_new(object, "intervals", figure_intervals_json(outcome->figures));
     if (first->modelled) {
-        error |= json_object_set_new(object, "curve", json_of_curve(&first->model.hot_curve));
+        error |= json_object_set_new(object, "curve",
+                                     json_of_curve(&first->model.hot_curve, first->sample_share));
     }
     run_splits(report->options, outcome, &splits);
     error |= splits.unknown != NULL
                  ? json_object_set_new(object, "splits_unknown", json_string(splits.unknown))
-                 : json_object_set_new(object, "splits", json_of_splits(&splits));
+                 : json_object_set_new(object, "splits", json_of_splits(outcome, &splits));
     return results_unless(error, object);
 }
 
@@ -306,6 +310,6 @@ json_t *run_report_json(const struct run_report *report)
         root, "about",
         results_about_rounds("run", !report->same_requests, report->seed, options->rounds));
     error |= json_object_set_new(root, "findings", run_report_findings(report));
-    error |= json_object_set_new(root, "notes", run_report_notes(report, true));
+    error |= json_object_set_new(root, "notes", run_report_notes(report));
     return results_unless(error, root);
 }

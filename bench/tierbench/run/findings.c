@@ -1,14 +1,46 @@
 /* The sentences of `tierbench run`: what it found, and how far that holds. */
 #include "tierbench/base/ranking.h"
 #include "tierbench/base/results.h"
-#include "tierbench/run/report.h"
-#include "tierbench/run/splits.h"
+#include "tierbench/run/advice.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 #define LATE_SECONDS_TOLD 0.1
 
 static_assert(RUN_POLICIES_MAX <= RANKING_CONTENDERS_MAX, "every policy can be ranked");
+
+/* What the figures are based on, where that is less than a reader would think. */
+static void tell_extent(json_t *findings, const struct run_report *report)
+{
+    uint64_t least = UINT64_MAX, most = 0;
+
+    if (report->options->rounds < report->rounds_asked) {
+        results_say(findings,
+                    "The run was interrupted. These results cover %" PRIu64 " of %" PRIu64
+                    " rounds.",
+                    report->options->rounds, report->rounds_asked);
+    }
+    for (size_t i = 0; i < report->n_outcomes; i++) {
+        const struct run_outcome *outcome = report->outcomes[i];
+        size_t with_reads = outcome->figures[FIGURE_share_hot].n;
+        for (size_t round = 0; round < outcome->n_rounds; round++) {
+            uint64_t sent = outcome->rounds[round]->sent;
+            least = sent < least ? sent : least;
+            most = sent > most ? sent : most;
+        }
+        if (with_reads < outcome->n_rounds) {
+            results_say(findings,
+                        "%s answered no read in %zu of %zu rounds. Its shares and read latencies "
+                        "leave these out.",
+                        outcome->rounds[0]->policy, outcome->n_rounds - with_reads,
+                        outcome->n_rounds);
+        }
+    }
+    if (report->trace_requests > 0) {
+        source_tell_coverage(findings, report->trace_requests, least, most);
+    }
+}
 
 json_t *run_report_findings(const struct run_report *report)
 {
@@ -19,7 +51,16 @@ json_t *run_report_findings(const struct run_report *report)
         contenders[i] = (struct contender){report->outcomes[i]->rounds[0]->policy,
                                            report->outcomes[i]->figures};
     }
+    bool asked = report->options->target_us > 0;
+    if (asked) {
+        run_advice_tell(findings, report);
+        tell_extent(findings, report);
+    }
     ranking_tell(findings, contenders, report->n_outcomes, report->options->rounds);
+    if (!asked) {
+        tell_extent(findings, report);
+        run_advice_tell(findings, report);
+    }
     if (report->n_outcomes < report->options->n_policies) {
         results_say(findings, "%zu of %zu policies failed and are left out.",
                     report->options->n_policies - report->n_outcomes, report->options->n_policies);
@@ -55,25 +96,28 @@ static void note_splits(const struct run_report *report, json_t *notes)
         }
         if (!explained) {
             results_say(notes, "The splits come from a model: a simulated hot tier, a warm tier "
-                               "with the most popular values, and the measured latency of each "
-                               "tier. They leave out the engine's fixed memory.");
+                               "that chooses its values as well as in this run, and the measured "
+                               "latency of each tier. The SSD includes the index and LMDB's pages. "
+                               "Half of the disk is room for dead records; the segment that is "
+                               "being written may hold more of them.");
             explained = true;
         }
-        results_say(notes,
-                    "For the sizes of this run and %s, the model predicts a mean read of %s; the "
-                    "run measured %s.%s%s",
-                    outcome->rounds[0]->policy,
-                    figure_text(FIGURE_read_mean_us, splits.measured.latency_us).text,
-                    figure_text(FIGURE_read_mean_us, latency_mean_us(&outcome->reads)).text,
-                    splits.caveat != NULL ? " " : "", splits.caveat != NULL ? splits.caveat : "");
+        if (splits.caveat != NULL) {
+            results_say(notes, "%s: %s", outcome->rounds[0]->policy, splits.caveat);
+        }
     }
 }
 
-json_t *run_report_notes(const struct run_report *report, bool with_splits)
+json_t *run_report_notes(const struct run_report *report)
 {
     json_t *notes = json_array();
+    bool counted = report->options->source.requests > 0;
 
-    ranking_explain(notes, report->options->rounds, report->same_requests);
+    ranking_explain(notes, report->options->rounds, report->same_requests && counted);
+    if (report->options->rounds > 1 && report->same_requests && !counted) {
+        results_say(notes, "Each round began the same trace anew, and got as far as its time "
+                           "allowed. The intervals hold for this trace only.");
+    }
     if (report->options->rounds > 1 && report->n_outcomes > 1) {
         results_say(notes, "The policies took turns, and are compared round by round. Noise means "
                            "that these rounds cannot tell; more rounds show smaller differences.");
@@ -87,8 +131,6 @@ json_t *run_report_notes(const struct run_report *report, bool with_splits)
     for (size_t i = 0; i < report->n_outcomes; i++) {
         note_lateness(report->outcomes[i], notes);
     }
-    if (with_splits) {
-        note_splits(report, notes);
-    }
+    note_splits(report, notes);
     return notes;
 }

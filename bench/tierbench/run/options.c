@@ -130,8 +130,7 @@ static int derive_fields(struct run_options *options)
     if (!tiers_cost_tiers_parse(options->prices, &options->prices_each)) {
         return options_refuse("prices", options->prices, "give three numbers separated by commas");
     }
-    options->splits = options->format_kind == RUN_JSON || options->report[0] != '\0' ||
-                      (options->format_kind == RUN_TABLE && options->target_us > 0);
+    options->splits = options->format_kind != RUN_CSV || options->report[0] != '\0';
     for (size_t i = 0; i < options->policy.n; i++) {
         if (split_policies(options, options->policy.texts[i]) != 0) {
             return -1;

@@ -38,7 +38,7 @@
     X(count, direct_io, "0", 0, 1, "1 bypasses the page cache for the cold tier.")                 \
     X(text, prices, "4,0.1,0.02", 0, 0, "Prices of memory, SSD and HDD per GB and month.")         \
     X(real, target_us, "0", 0, 1e9,                                                                \
-      "Also finds the cheapest tier sizes for this mean read latency; 0 is off.")                  \
+      "Estimates the cheapest tier sizes for this mean read latency; 0 is that of the run.")       \
     X(text, format, "table", 0, 0, "Form of the report: table, csv or json.")                      \
     X(text, output, "", 0, 0, "File for the report instead of standard output.")                   \
     X(text, report, "", 0, 0, "Also writes the report as one HTML page to this file.")             \

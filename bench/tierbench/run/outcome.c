@@ -32,22 +32,11 @@ static void add_figures(struct figure_values *all, const struct run_result *resu
     }
 }
 
-int run_outcome_add(struct run_outcome *outcome, const struct run_result *result,
-                    const struct run_cost *cost)
+static void count_round(struct run_outcome *outcome, const struct run_result *result,
+                        const struct run_cost *cost)
 {
-    assert(result->complete && outcome->n_rounds < STATISTICS_ROUNDS_MAX);
-    size_t n_samples = outcome->n_rounds == 0 ? result->n_samples : 0;
-    size_t bytes = sizeof(*result) + n_samples * sizeof(result->samples[0]);
-    struct run_result *copy = malloc(bytes);
     struct latency reads = {0};
 
-    if (copy == NULL) {
-        return TIERS_NO_MEMORY;
-    }
-    memcpy(copy, result, bytes);
-    copy->n_samples = n_samples;
-    outcome->costs[outcome->n_rounds] = *cost;
-    outcome->rounds[outcome->n_rounds++] = copy;
     for (size_t call = 0; call < RUN_CALLS; call++) {
         latency_merge(&outcome->latencies[call], &result->latencies[call]);
         if (call < RUN_CALLS_READ) {
@@ -57,7 +46,39 @@ int run_outcome_add(struct run_outcome *outcome, const struct run_result *result
     latency_merge(&outcome->reads, &reads);
     outcome->seconds += result->seconds;
     add_figures(outcome->figures, result, &reads, cost);
+}
+
+int run_outcome_add(struct run_outcome *outcome, const struct run_result *result,
+                    const struct run_cost *cost)
+{
+    assert(result->complete && outcome->n_rounds < STATISTICS_ROUNDS_MAX);
+    size_t n_samples = outcome->n_rounds == 0 ? result->n_samples : 0;
+    size_t bytes = sizeof(*result) + n_samples * sizeof(result->samples[0]);
+    struct run_result *copy = malloc(bytes);
+
+    if (copy == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    memcpy(copy, result, bytes);
+    copy->n_samples = n_samples;
+    outcome->costs[outcome->n_rounds] = *cost;
+    outcome->rounds[outcome->n_rounds++] = copy;
+    count_round(outcome, result, cost);
     return 0;
+}
+
+void run_outcome_keep(struct run_outcome *outcome, size_t n_rounds)
+{
+    while (outcome->n_rounds > n_rounds) {
+        free(outcome->rounds[--outcome->n_rounds]);
+    }
+    memset(outcome->figures, 0, sizeof(outcome->figures));
+    memset(outcome->latencies, 0, sizeof(outcome->latencies));
+    memset(&outcome->reads, 0, sizeof(outcome->reads));
+    outcome->seconds = 0;
+    for (size_t i = 0; i < outcome->n_rounds; i++) {
+        count_round(outcome, outcome->rounds[i], &outcome->costs[i]);
+    }
 }
 
 void run_outcome_clear(struct run_outcome *outcome)

@@ -21,6 +21,9 @@ struct run_outcome {
 int run_outcome_add(struct run_outcome *outcome, const struct run_result *result,
                     const struct run_cost *cost);
 
+/* Forgets all rounds after the first `n_rounds`. */
+void run_outcome_keep(struct run_outcome *outcome, size_t n_rounds);
+
 /* Frees the rounds. The outcome is then empty again. */
 void run_outcome_clear(struct run_outcome *outcome);
 

@@ -68,9 +68,15 @@ static void table_series(const struct run_result *result, FILE *out)
         size_t end = i + step < intervals ? i + step : intervals;
         struct run_rates rates;
         run_series_rates(&result->samples[i], &result->samples[end], &rates);
-        fprintf(out, "%9.1f %10.0f %10.0f %7.2f %7.2f %7.2f %10.1f %10.1f %10.1f\n", rates.seconds,
-                rates.reads_per_second, rates.writes_per_second, rates.share_hot * 100,
-                rates.share_warm * 100, rates.share_cold * 100, rates.flushed_per_second / 1e6,
+        fprintf(out, "%9.1f %10.0f %10.0f", rates.seconds, rates.reads_per_second,
+                rates.writes_per_second);
+        if (rates.reads_per_second > 0) {
+            fprintf(out, " %7.2f %7.2f %7.2f", rates.share_hot * 100, rates.share_warm * 100,
+                    rates.share_cold * 100);
+        } else {
+            fprintf(out, " %7s %7s %7s", "-", "-", "-");
+        }
+        fprintf(out, " %10.1f %10.1f %10.1f\n", rates.flushed_per_second / 1e6,
                 rates.demoted_per_second / 1e6, rates.compacted_per_second / 1e6);
     }
 }
@@ -123,11 +129,13 @@ static void table_cheapest(const struct run_report *report, const struct run_out
         return;
     }
     fprintf(out,
-            "cheapest: hot %.1f MiB, warm %.1f MiB, cold %.1f MiB for %.4f a month; mean read "
-            "%.1f us, %s the %g us asked for\n",
+            "cheapest: hot %.1f MiB, warm %.1f MiB, cold %.1f MiB for %.4f a month; estimated mean "
+            "read "
+            "%.1f us, %s the %g us asked for%s\n",
             cheapest->hot_bytes / MIB, cheapest->warm_bytes / MIB, cheapest->cold_bytes / MIB,
             cheapest->cost, cheapest->latency_us, cheapest->feasible ? "within" : "MISSING",
-            splits.target_us);
+            splits.target_us,
+            outcome->rounds[0]->sample_share < 1 ? "; for all keys, not only the sample" : "");
 }
 
 static void table_policy(const struct run_report *report, const struct run_outcome *outcome,
@@ -152,8 +160,11 @@ static void table_policy(const struct run_report *report, const struct run_outco
     }
     table_series(first, out);
     table_moves(first, out);
-    fprintf(out, "cost:     %.4f a month; %.4f with all %.1f MiB in memory: %.1f times as much\n",
-            cost->tiered, cost->memory, cost->memory_bytes / MIB, cost->memory / cost->tiered);
+    fprintf(out,
+            "cost:     %.4f a month: %.3g for the tiers, %.3g for the engine's fixed memory; "
+            "all %.1f MiB in memory would cost %.3g in place of the tiers\n",
+            cost->tiered, cost->tiered - cost->fixed, cost->fixed, cost->memory_bytes / MIB,
+            cost->memory);
     if (report->options->target_us > 0) {
         table_cheapest(report, outcome, out);
     }
@@ -165,15 +176,20 @@ static void table_comparison(const struct run_report *report, FILE *out)
             "warm %", "cold %", "p50 us", "p99 us", "p99.9 us", "written", "cost");
     for (size_t i = 0; i < report->n_outcomes; i++) {
         const struct run_outcome *outcome = report->outcomes[i];
-        fprintf(out, "%-10s %10.0f %8.2f %8.2f %8.2f %10.1f %10.1f %10.1f %8.2f %9.4f\n",
-                outcome->rounds[0]->policy, run_outcome_mean(outcome, FIGURE_reads_per_second),
-                100 * run_outcome_mean(outcome, FIGURE_share_hot),
-                100 * run_outcome_mean(outcome, FIGURE_share_warm),
-                100 * run_outcome_mean(outcome, FIGURE_share_cold),
-                latency_quantile_us(&outcome->reads, 0.5),
-                latency_quantile_us(&outcome->reads, 0.99),
-                latency_quantile_us(&outcome->reads, 0.999),
-                run_outcome_mean(outcome, FIGURE_write_amplification),
+        fprintf(out, "%-10s %10.0f", outcome->rounds[0]->policy,
+                run_outcome_mean(outcome, FIGURE_reads_per_second));
+        if (outcome->reads.count == 0) {
+            fprintf(out, " %8s %8s %8s %10s %10s %10s", "-", "-", "-", "-", "-", "-");
+        } else {
+            fprintf(out, " %8.2f %8.2f %8.2f %10.1f %10.1f %10.1f",
+                    100 * run_outcome_mean(outcome, FIGURE_share_hot),
+                    100 * run_outcome_mean(outcome, FIGURE_share_warm),
+                    100 * run_outcome_mean(outcome, FIGURE_share_cold),
+                    latency_quantile_us(&outcome->reads, 0.5),
+                    latency_quantile_us(&outcome->reads, 0.99),
+                    latency_quantile_us(&outcome->reads, 0.999));
+        }
+        fprintf(out, " %8.2f %9.4f\n", run_outcome_mean(outcome, FIGURE_write_amplification),
                 run_outcome_mean(outcome, FIGURE_cost));
     }
 }
@@ -198,7 +214,7 @@ static int write_table(const void *context, FILE *out)
         table_comparison(report, out);
     }
     json_t *findings = run_report_findings(report);
-    json_t *notes = run_report_notes(report, report->options->target_us > 0);
+    json_t *notes = run_report_notes(report);
     results_print_sentences(out, findings);
     results_print_sentences(out, notes);
     json_decref(findings);

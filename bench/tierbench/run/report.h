@@ -10,6 +10,8 @@ struct run_report {
     const struct run_options *options;
     const char *load; /* One line that describes it */
     uint64_t keys;
+    uint64_t trace_requests;             /* 0 without a trace */
+    uint64_t rounds_asked;               /* After an interruption, options->rounds is less */
     bool same_requests;                  /* In each round */
     uint64_t seed;                       /* Else: that of the first round */
     struct run_outcome *const *outcomes; /* One for each policy, with all rounds; at least one */
@@ -30,7 +32,7 @@ int run_report_series(const void *context, FILE *out);
 /* The results as JSON, and two arrays of sentences in them. NULL if out of memory. */
 json_t *run_report_json(const struct run_report *report);
 json_t *run_report_findings(const struct run_report *report);
-json_t *run_report_notes(const struct run_report *report, bool with_splits);
+json_t *run_report_notes(const struct run_report *report);
 
 /* Returns 0, or -1 after a message on stderr. */
 int run_report_plot(const struct run_report *report, const char *path);

@@ -24,7 +24,9 @@ struct run_result {
     double load_seconds;
     double seconds; /* Length of the measurement */
     struct latency latencies[RUN_CALLS];
-    uint64_t absent;                  /* Reads of keys that the trace had deleted */
+    uint64_t sent;       /* Requests, with those of the warm-up */
+    double sample_share; /* Of all keys that the load has; 1 unless its trace is a sample */
+    uint64_t absent;     /* Reads of keys that the trace had deleted */
     struct tiers_stats before, after; /* Around the measurement */
     struct run_written loading;       /* Until all keys were durable */
     struct run_written running;       /* From then until all writes were durable */

@@ -4,9 +4,9 @@
  * If a run fails, the reason is printed and its policy is left out. The other policies go on, and
  * the exit status is 1.
  *
- * While a policy runs, the main process holds back signals that ask for its end. It first kills the
- * child process and removes the folders. Then the signal has its default effect. The reports are
- * lost.
+ * During the rounds, the main process holds back signals that ask for its end. It first kills the
+ * child process, removes the folders, and reports on the whole rounds. Then the signal has its
+ * default effect.
  */
 #include "tierbench/run/run.h"
 
@@ -34,6 +34,8 @@ struct rounds {
     struct source *source;
     struct run_result *result; /* Of the current run, in shared memory */
     size_t samples_max;
+    sigset_t signals; /* Blocked during the rounds */
+    sigset_t mask;    /* Before that */
 };
 
 static int remove_one(const char *path, const struct stat *status, int type, struct FTW *place)
@@ -91,6 +93,21 @@ static void signals_waited_for(sigset_t *ret_set)
     }
 }
 
+/* Returns a pending signal that asks for the end, or 0. */
+static int end_asked(const sigset_t *signals)
+{
+    sigset_t pending;
+
+    sigpending(&pending);
+    for (int number = 1; number < NSIG; number++) {
+        if (number != SIGCHLD && sigismember(signals, number) == 1 &&
+            sigismember(&pending, number) == 1) {
+            return number;
+        }
+    }
+    return 0;
+}
+
 /* Waits for the process that runs a policy. The signals are blocked. If one asks for the end, this
  * function kills the process and leaves the signal pending. */
 static void wait_for(pid_t child, const char *policy, const sigset_t *signals)
@@ -108,7 +125,7 @@ static void wait_for(pid_t child, const char *policy, const sigset_t *signals)
         raise(number);
         return;
     }
-    if (WIFSIGNALED(status)) {
+    if (WIFSIGNALED(status) && end_asked(signals) == 0) {
         fprintf(stderr, "tierbench: the process of %s was ended by signal %d (%s)%s\n", policy,
                 WTERMSIG(status), strsignal(WTERMSIG(status)),
                 WTERMSIG(status) == SIGKILL ? "; the machine may be out of memory" : "");
@@ -142,23 +159,20 @@ static void child_run(const struct rounds *rounds, const char *policy, uint64_t 
     result->complete = complete;
 }
 
-/* Runs one policy in its own process. Does not return if a signal asks for the end. */
+/* Runs one policy in its own process. */
 static void run_policy(const struct rounds *rounds, const char *policy, uint64_t round)
 {
     const struct run_options *options = rounds->options;
     char warm_dir[PATH_MAX], cold_dir[PATH_MAX];
-    sigset_t signals, mask;
 
     memset(rounds->result, 0, sizeof(*rounds->result));
-    signals_waited_for(&signals);
-    sigprocmask(SIG_BLOCK, &signals, &mask);
     if (make_folder(options->warm_dir, options->dir, warm_dir) != 0) {
-        goto out;
+        return;
     }
     if (make_folder(options->cold_dir, options->dir, cold_dir) == 0) {
         pid_t parent = getpid(), child = fork();
         if (child == 0) {
-            child_begin(parent, &mask);
+            child_begin(parent, &rounds->mask);
             child_run(rounds, policy, round, warm_dir, cold_dir);
             _exit(rounds->result->complete ? 0 : 1);
         }
@@ -166,18 +180,16 @@ static void run_policy(const struct rounds *rounds, const char *policy, uint64_t
             fprintf(stderr, "tierbench: cannot start a process for %s: %s\n", policy,
                     strerror(errno));
         } else {
-            wait_for(child, policy, &signals);
+            wait_for(child, policy, &rounds->signals);
         }
         remove_folder(cold_dir);
     }
     remove_folder(warm_dir);
-
-out:
-    sigprocmask(SIG_SETMASK, &mask, NULL);
 }
 
-/* Runs each policy that has not failed so far. The outcome of one that fails becomes empty. */
-static void run_round(const struct rounds *rounds, uint64_t round, struct run_outcome *outcomes)
+/* Runs each policy that has not failed so far. The outcome of one that fails becomes empty.
+ * Returns false if a signal cut the round short. */
+static bool run_round(const struct rounds *rounds, uint64_t round, struct run_outcome *outcomes)
 {
     const struct run_options *options = rounds->options;
 
@@ -187,6 +199,9 @@ static void run_round(const struct rounds *rounds, uint64_t round, struct run_ou
             continue;
         }
         run_policy(rounds, options->policies[i], round);
+        if (!rounds->result->complete && end_asked(&rounds->signals) != 0) {
+            return false;
+        }
         if (rounds->result->complete) {
             struct run_cost cost;
             run_cost(options, rounds->source, rounds->result, &cost);
@@ -198,38 +213,81 @@ static void run_round(const struct rounds *rounds, uint64_t round, struct run_ou
         fprintf(stderr, "tierbench: the run of %s failed\n", options->policies[i]);
         run_outcome_clear(&outcomes[i]);
     }
+    return true;
 }
 
-/* Runs all rounds, and reports on the policies that completed them. Returns the exit status. */
-static int run_rounds(const struct rounds *rounds, struct run_outcome *outcomes)
+/* Returns the number of whole rounds; 0 after a message if one cannot begin. */
+static uint64_t run_whole_rounds(const struct rounds *rounds, struct run_outcome *outcomes)
 {
     const struct run_options *options = rounds->options;
-    struct run_outcome *complete[RUN_POLICIES_MAX];
-    char load[512];
-    struct run_report report = {.options = options,
-                                .load = load,
-                                .keys = rounds->source->keys,
-                                .same_requests = options->source.trace != NULL,
-                                .seed = source_seed(rounds->source, &options->source),
-                                .outcomes = complete};
+    uint64_t round = 0;
 
-    source_describe(rounds->source, &options->source, load, sizeof(load));
-    for (uint64_t round = 0; round < options->rounds; round++) {
+    for (; round < options->rounds && end_asked(&rounds->signals) == 0; round++) {
         if (options->rounds > 1 && isatty(STDERR_FILENO) != 0) {
             fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", round + 1, options->rounds);
         }
         if (source_begin_round(rounds->source, &options->source, round) != 0) {
-            return 1;
+            return 0;
         }
-        run_round(rounds, round, outcomes);
+        if (!run_round(rounds, round, outcomes)) {
+            break;
+        }
     }
-    for (size_t i = 0; i < options->n_policies; i++) {
-        if (outcomes[i].n_rounds == options->rounds) {
+    return round;
+}
+
+/* Unblocks the signals, so that another one ends the process at once. Returns the one that has
+ * asked for the end, or 0. */
+static int release_signals(const struct rounds *rounds)
+{
+    int number = end_asked(&rounds->signals);
+
+    if (number != 0) {
+        while (sigtimedwait(&rounds->signals, NULL, &(struct timespec){0}) > 0) {
+        }
+        signal(SIGPIPE, SIG_IGN); /* Ctrl-C has also ended the reader of a pipe */
+    }
+    sigprocmask(SIG_SETMASK, &rounds->mask, NULL);
+    return number;
+}
+
+/* Runs all rounds, and reports on the policies that completed them. Returns the exit status. */
+static int run_rounds(struct rounds *rounds, struct run_outcome *outcomes)
+{
+    struct run_options options = *rounds->options;
+    const struct source *source = rounds->source;
+    struct run_outcome *complete[RUN_POLICIES_MAX];
+    char load[512];
+    struct run_report report = {.options = &options,
+                                .load = load,
+                                .keys = source->keys,
+                                .trace_requests = source->from_trace ? source->trace.n_requests : 0,
+                                .rounds_asked = options.rounds,
+                                .same_requests = options.source.trace != NULL,
+                                .seed = source_seed(source, &options.source),
+                                .outcomes = complete};
+
+    source_describe(source, &options.source, load, sizeof(load));
+    signals_waited_for(&rounds->signals);
+    sigprocmask(SIG_BLOCK, &rounds->signals, &rounds->mask);
+    options.rounds = run_whole_rounds(rounds, outcomes);
+    int ending = release_signals(rounds);
+    for (size_t i = 0; options.rounds > 0 && i < options.n_policies; i++) {
+        if (outcomes[i].n_rounds >= options.rounds) {
+            run_outcome_keep(&outcomes[i], options.rounds);
             complete[report.n_outcomes++] = &outcomes[i];
         }
     }
+    if (report.n_outcomes > 0 && options.rounds < report.rounds_asked) {
+        fprintf(stderr,
+                "\ntierbench: interrupted; reporting on %" PRIu64 " of %" PRIu64 " rounds\n",
+                options.rounds, report.rounds_asked);
+    }
     int error = report.n_outcomes > 0 ? run_report(&report) : -1;
-    return error == 0 && report.n_outcomes == options->n_policies ? 0 : 1;
+    if (ending != 0) {
+        raise(ending);
+    }
+    return error == 0 && report.n_outcomes == options.n_policies ? 0 : 1;
 }
 
 static int run_all(const struct run_options *options, struct source *source)
@@ -246,7 +304,9 @@ static int run_all(const struct run_options *options, struct source *source)
     if (outcomes == NULL || shared == MAP_FAILED) {
         fprintf(stderr, "tierbench: no memory for the results: %s\n", strerror(errno));
     } else {
-        status = run_rounds(&(struct rounds){options, source, shared, samples_max}, outcomes);
+        struct rounds rounds = {
+            .options = options, .source = source, .result = shared, .samples_max = samples_max};
+        status = run_rounds(&rounds, outcomes);
     }
     for (size_t i = 0; outcomes != NULL && i < options->n_policies; i++) {
         run_outcome_clear(&outcomes[i]);

@@ -1,125 +1,272 @@
-/* See splits.h. The model needs a latency for each tier, and each at least that of the tier above.
- * A short run may lack one or measure them out of order. No assumption then makes a tier faster
- * than it was. */
+/* See splits.h. tiers_cost() knows only bytes of values, and a warm tier with the most popular
+ * ones. The run corrects both: it tells how much SSD a value takes, and how near the engine came to
+ * that choice of values.
+ *
+ * The model needs a latency for each tier, and each at least that of the tier above. A short run
+ * may lack one or measure them out of order. No assumption then makes a tier faster than it was. */
 #include "tierbench/run/splits.h"
 
 #include <math.h>
 
-#define COST_STEP_MIN 1e-6 /* A split that is dearer by less than this share is the same one */
+#define COST_STEP_MIN  1e-6 /* A split that is dearer by less than this share is the same one */
+#define WARM_BYTES_MIN 1048576.0
+#define WARM_FILL      (15.0 / 16) /* Demotion empties the warm tier down to this share */
+#define DISK_PER_BYTE  2           /* Compaction waits until half of a segment is dead */
 
-/* Fills in prices and latencies. Returns false if they allow no split. */
-static bool set_tiers(const struct run_options *options, const struct latency *latencies,
-                      struct tiers_cost_input *input, struct run_splits *splits)
+/* SSD for each byte of a value. LMDB gives a value of half a page a whole one. */
+#define SSD_PER_BYTE_MAX 2.1
+
+struct model {
+    struct tiers_cost_input input; /* Its prices are for bytes of values */
+    double ssd_per_byte;
+    double sorted; /* The warm tier's values: 1 if the most popular ones, 0 if chosen by chance */
+    double scale;  /* From a sample to all keys */
+    bool cold;     /* The cold tier answered reads. If not, the model's one is more of the SSD */
+    const char *unknown, *caveat;
+    double predicted_us, share_cold_best; /* See struct run_splits */
+};
+
+/* Returns false if the latencies allow no split. */
+static bool set_latencies(struct model *model, const struct latency *latencies)
 {
     double hot_us = latency_mean_us(&latencies[TIERS_TIER_HOT]);
     double warm_us = latency_mean_us(&latencies[TIERS_TIER_WARM]);
     double cold_us = latency_mean_us(&latencies[TIERS_TIER_COLD]);
-    bool warm = latencies[TIERS_TIER_WARM].count > 0, cold = latencies[TIERS_TIER_COLD].count > 0;
+    bool warm = latencies[TIERS_TIER_WARM].count > 0;
 
-    input->prices = options->prices_each;
+    model->cold = latencies[TIERS_TIER_COLD].count > 0;
     if (latencies[TIERS_TIER_HOT].count == 0) {
-        splits->unknown = "The hot tier answered no read, so that its latency is unknown.";
+        model->unknown = "The hot tier answered no read, so that its latency is unknown.";
         return false;
     }
-    if (!warm && !cold) {
-        splits->unknown = "The hot tier answered every read, so that the latency of the disks is "
-                          "unknown. Lower --hot-bytes, or use more keys.";
+    if (!warm && !model->cold) {
+        model->unknown = "The hot tier answered every read, so that the latency of the disks is "
+                         "unknown. Lower --hot-bytes, or use more keys.";
         return false;
     }
-    if (!cold) {
-        splits->caveat = "The cold tier answered no read, so that the splits use only memory and "
-                         "SSD. Lower --warm-bytes to include the cold tier.";
-        input->prices.hdd = input->prices.ssd; /* The model's cold tier is more of the SSD */
+    if (!model->cold) {
+        model->caveat = "The cold tier answered no read, so that the splits use only memory and "
+                        "SSD. Lower --warm-bytes to include the cold tier.";
     } else if (!warm) {
-        splits->caveat = "The warm tier answered no read. The splits assume that it is as slow as "
-                         "the cold tier.";
+        model->caveat = "The warm tier answered no read. The splits assume that it is as slow as "
+                        "the cold tier.";
         warm_us = cold_us;
     } else if (hot_us > warm_us || warm_us > cold_us) {
-        splits->caveat = "A lower tier was faster than the one above it, as happens with the page "
-                         "cache. The splits assume that it is as slow as that one.";
+        model->caveat = "A lower tier was faster than the one above it, as happens with the page "
+                        "cache. The splits assume that it is as slow as that one.";
     }
-    input->latencies.memory = hot_us;
-    input->latencies.ssd = fmax(hot_us, warm_us);
-    input->latencies.hdd = fmax(input->latencies.ssd, cold_us);
+    model->input.latencies.memory = hot_us;
+    model->input.latencies.ssd = fmax(hot_us, warm_us);
+    model->input.latencies.hdd = fmax(model->input.latencies.ssd, cold_us);
     return true;
+}
+
+/* Returns the bytes of the values in the warm tier. */
+static double warm_value_bytes(double data_bytes, const struct tiers_stats *stats)
+{
+    if (stats->warm_keys == 0) {
+        return data_bytes;
+    }
+    double cold_mean = stats->demoted_keys > 0
+                           ? (double)stats->demoted_bytes / (double)stats->demoted_keys
+                           : data_bytes / (double)stats->warm_keys;
+    return fmax(data_bytes - cold_mean * (double)stats->cold_keys, 0);
+}
+
+static void set_space(struct model *model, const struct tiers_cost_tiers *prices, double used_bytes,
+                      double value_bytes)
+{
+    struct tiers_cost_input *input = &model->input;
+    double per_byte =
+        value_bytes > 0 ? (used_bytes - input->index_bytes) / value_bytes : SSD_PER_BYTE_MAX;
+
+    per_byte = fmin(fmax(per_byte, 1), SSD_PER_BYTE_MAX);
+    /* What the values do not explain belongs to the index. */
+    input->index_bytes = fmax(input->index_bytes, used_bytes - per_byte * value_bytes) / per_byte;
+    model->ssd_per_byte = per_byte / WARM_FILL;
+    input->prices.memory = prices->memory;
+    input->prices.ssd = prices->ssd * model->ssd_per_byte;
+    input->prices.hdd = model->cold ? prices->hdd * DISK_PER_BYTE : input->prices.ssd;
+}
+
+/* Values that were chosen by chance answer their part of the reads that memory leaves. */
+static double share_by_chance(const struct model *model, double share_hot, double value_bytes)
+{
+    return share_hot + (1 - share_hot) * fmin(value_bytes / model->input.data_bytes, 1);
+}
+
+/* Returns the input for splits with at least this much memory. */
+static struct tiers_cost_input input_for(const struct model *model, double hot_bytes)
+{
+    struct tiers_cost_input input = model->input;
+    struct tiers_cost_split split = {0};
+
+    (void)tiers_cost_of(&input, hot_bytes, 0, &split); /* fit() has checked the input */
+    input.hot_bytes_min = hot_bytes;
+    for (size_t i = 0; i < input.value_curve.n; i++) {
+        struct tiers_cost_point *point = &input.value_curve.points[i];
+        double chance = share_by_chance(model, split.share_hot, point->bytes);
+        point->share = fmin(chance + model->sorted * fmax(point->share - chance, 0), 1);
+    }
+    return input;
+}
+
+static double share_of(const struct latency *latencies, enum tiers_tier tier)
+{
+    return (double)latencies[tier].count /
+           (double)(latencies[TIERS_TIER_HOT].count + latencies[TIERS_TIER_WARM].count +
+                    latencies[TIERS_TIER_COLD].count);
+}
+
+/* Fits the model of the first round to some latencies, and to the tiers at the end of a round.
+ * Returns false with model->unknown. */
+static bool fit(struct model *model, const struct run_options *options,
+                const struct run_result *first, const struct latency *latencies,
+                const struct tiers_stats *stats)
+{
+    *model = (struct model){.input = first->model, .scale = 1 / first->sample_share};
+    if (!set_latencies(model, latencies)) {
+        return false;
+    }
+    /* Memory beyond the size of all data stays unused. */
+    double hot_bytes = fmin((double)options->hot_bytes,
+                            fmax(model->input.memory_bytes, model->input.hot_bytes_min));
+    double value_bytes = warm_value_bytes(model->input.data_bytes, stats);
+    struct tiers_cost_split best, predicted = {0};
+
+    set_space(model, &options->prices_each, (double)stats->warm_used_bytes, value_bytes);
+    if (!first->modelled || tiers_cost_of(&model->input, hot_bytes, value_bytes, &best) != 0) {
+        model->unknown = "The load could not be simulated with other sizes of memory.";
+        return false;
+    }
+    double cold_by_chance = 1 - share_by_chance(model, best.share_hot, value_bytes);
+    double possible = cold_by_chance - best.share_cold;
+    double reached = cold_by_chance - share_of(latencies, TIERS_TIER_COLD);
+    model->sorted = possible > 0 ? fmin(fmax(reached / possible, 0), 1) : 0;
+    struct tiers_cost_input input = input_for(model, hot_bytes);
+    (void)tiers_cost_of(&input, hot_bytes, value_bytes, &predicted);
+    model->predicted_us = predicted.latency_us;
+    model->share_cold_best = best.share_cold;
+    return true;
+}
+
+/* Turns bytes of values into the sizes to provide, for all keys. */
+static struct tiers_cost_split to_provide(const struct model *model, struct tiers_cost_split split)
+{
+    if (!model->cold) {
+        split.warm_bytes += split.cold_bytes;
+        split.share_warm += split.share_cold;
+        split.cold_bytes = split.share_cold = 0;
+    }
+    double warm_bytes = (split.warm_bytes + model->input.index_bytes) * model->ssd_per_byte;
+    split.hot_bytes *= model->scale;
+    split.warm_bytes = fmax(warm_bytes, WARM_BYTES_MIN) * model->scale;
+    split.cold_bytes *= DISK_PER_BYTE * model->scale;
+    split.cost *= model->scale;
+    return split;
+}
+
+/* The curve of the warm tier depends on the memory, so that each size of memory gets a search. */
+static struct tiers_cost_split cheapest_for(const struct model *model, double target_us)
+{
+    const struct tiers_cost_curve *curve = &model->input.hot_curve;
+    struct tiers_cost_split best = {.cost = INFINITY, .latency_us = INFINITY};
+
+    for (size_t i = 0; i <= curve->n; i++) {
+        double hot_bytes = i > 0 ? curve->points[i - 1].bytes : 0;
+        struct tiers_cost_input input =
+            input_for(model, fmax(hot_bytes, model->input.hot_bytes_min));
+        struct tiers_cost cost;
+        input.target_us = target_us;
+        if (tiers_cost(&input, &cost) == 0 && run_split_better(&cost.cheapest, &best)) {
+            best = cost.cheapest;
+        }
+    }
+    return to_provide(model, best);
+}
+
+bool run_split_better(const struct tiers_cost_split *split, const struct tiers_cost_split *than)
+{
+    if (split->feasible != than->feasible) {
+        return split->feasible;
+    }
+    return split->feasible ? split->cost < than->cost : split->latency_us < than->latency_us;
 }
 
 /* The targets fall from the latency of the cheapest split to that of memory, by a constant
  * factor. */
-static int find_frontier(struct tiers_cost_input input, struct run_splits *splits)
+static void find_frontier(const struct model *model, struct run_splits *splits)
 {
-    struct tiers_cost cost;
+    splits->frontier[splits->n_frontier++] = cheapest_for(model, model->input.latencies.hdd);
+    double slowest_us = splits->frontier[0].latency_us;
 
-    input.target_us = input.latencies.hdd;
-    int error = tiers_cost(&input, &cost);
-    if (error != 0) {
-        return error;
-    }
-    double slowest_us = cost.cheapest.latency_us;
-    splits->frontier[splits->n_frontier++] = cost.cheapest;
-    for (size_t i = 1; i < RUN_FRONTIER_MAX && error == 0 && slowest_us > 0; i++) {
-        input.target_us = slowest_us * pow(input.latencies.memory / slowest_us,
-                                           (double)i / (RUN_FRONTIER_MAX - 1));
-        error = tiers_cost(&input, &cost);
-        if (error == 0 && cost.cheapest.cost >
-                              splits->frontier[splits->n_frontier - 1].cost * (1 + COST_STEP_MIN)) {
-            splits->frontier[splits->n_frontier++] = cost.cheapest;
+    for (size_t i = 1; i < RUN_FRONTIER_MAX && slowest_us > 0; i++) {
+        double factor =
+            pow(model->input.latencies.memory / slowest_us, (double)i / (RUN_FRONTIER_MAX - 1));
+        struct tiers_cost_split split = cheapest_for(model, slowest_us * factor);
+        if (split.cost > splits->frontier[splits->n_frontier - 1].cost * (1 + COST_STEP_MIN)) {
+            splits->frontier[splits->n_frontier++] = split;
         }
     }
-    return error;
 }
 
-static void move_cold_to_warm(struct tiers_cost_split *split)
+static void find_range(const struct run_options *options, const struct run_outcome *outcome,
+                       struct run_splits *splits)
 {
-    split->warm_bytes += split->cold_bytes;
-    split->share_warm += split->share_cold;
-    split->cold_bytes = split->share_cold = 0;
+    struct tiers_cost_split *least = &splits->least, *most = &splits->most;
+
+    *least = *most = splits->cheapest;
+    for (size_t i = 0; i < outcome->n_rounds; i++) {
+        const struct run_result *round = outcome->rounds[i];
+        struct model model;
+        if (fit(&model, options, outcome->rounds[0], round->latencies, &round->after)) {
+            struct tiers_cost_split split = cheapest_for(&model, splits->target_us);
+            least->hot_bytes = fmin(least->hot_bytes, split.hot_bytes);
+            least->warm_bytes = fmin(least->warm_bytes, split.warm_bytes);
+            least->cold_bytes = fmin(least->cold_bytes, split.cold_bytes);
+            most->hot_bytes = fmax(most->hot_bytes, split.hot_bytes);
+            most->warm_bytes = fmax(most->warm_bytes, split.warm_bytes);
+            most->cold_bytes = fmax(most->cold_bytes, split.cold_bytes);
+        }
+    }
 }
 
-static int find_splits(const struct run_options *options, const struct tiers_stats *stats,
-                       struct tiers_cost_input input, struct run_splits *splits)
+static struct tiers_cost_split measured_split(const struct run_outcome *outcome, double scale)
 {
-    /* Memory beyond the size of all data stays unused. */
-    double hot_bytes =
-        fmin((double)options->hot_bytes, fmax(input.memory_bytes, input.hot_bytes_min));
-    double cold_share =
-        stats->warm_keys > 0 ? fmin((double)stats->cold_keys / (double)stats->warm_keys, 1) : 0;
-    int error =
-        tiers_cost_of(&input, hot_bytes, input.data_bytes * (1 - cold_share), &splits->measured);
-    struct tiers_cost cost;
+    struct tiers_cost_split split = {.latency_us = latency_mean_us(&outcome->reads),
+                                     .share_hot = share_of(outcome->latencies, TIERS_TIER_HOT),
+                                     .share_warm = share_of(outcome->latencies, TIERS_TIER_WARM),
+                                     .share_cold = share_of(outcome->latencies, TIERS_TIER_COLD)};
+    double weight = scale / (double)outcome->n_rounds;
 
-    input.target_us = options->target_us > 0 ? options->target_us : splits->measured.latency_us;
-    if (error == 0) {
-        error = tiers_cost(&input, &cost);
+    for (size_t i = 0; i < outcome->n_rounds; i++) {
+        const struct tiers_stats *stats = &outcome->rounds[i]->after;
+        split.hot_bytes += weight * (double)stats->hot_bytes;
+        split.warm_bytes += weight * (double)stats->warm_used_bytes;
+        split.cold_bytes += weight * (double)stats->cold_bytes;
+        split.cost += weight * (outcome->costs[i].tiered - outcome->costs[i].fixed);
     }
-    if (error != 0) {
-        return error;
-    }
-    splits->target_us = input.target_us;
-    splits->cheapest = cost.cheapest;
-    splits->memory_cost = cost.memory_cost;
-    return find_frontier(input, splits);
+    return split;
 }
 
 void run_splits(const struct run_options *options, const struct run_outcome *outcome,
                 struct run_splits *ret_splits)
 {
     const struct run_result *first = outcome->rounds[0];
-    struct tiers_cost_input input = first->model;
+    struct model model;
 
-    *ret_splits = (struct run_splits){0};
-    if (!set_tiers(options, outcome->latencies, &input, ret_splits)) {
+    if (!fit(&model, options, first, outcome->latencies, &first->after)) {
+        *ret_splits = (struct run_splits){.unknown = model.unknown};
         return;
     }
-    if (!first->modelled || find_splits(options, &first->after, input, ret_splits) != 0) {
-        ret_splits->unknown = "The load could not be simulated with other sizes of memory.";
-        return;
-    }
-    if (outcome->latencies[TIERS_TIER_COLD].count == 0) {
-        move_cold_to_warm(&ret_splits->measured);
-        move_cold_to_warm(&ret_splits->cheapest);
-        for (size_t i = 0; i < ret_splits->n_frontier; i++) {
-            move_cold_to_warm(&ret_splits->frontier[i]);
-        }
-    }
+    *ret_splits = (struct run_splits){.caveat = model.caveat,
+                                      .memory_cost = outcome->costs[0].memory * model.scale,
+                                      .measured = measured_split(outcome, model.scale),
+                                      .predicted_us = model.predicted_us,
+                                      .share_cold_best = model.share_cold_best};
+    ret_splits->target_us =
+        options->target_us > 0 ? options->target_us : ret_splits->measured.latency_us;
+    ret_splits->cheapest = cheapest_for(&model, ret_splits->target_us);
+    find_range(options, outcome, ret_splits);
+    find_frontier(&model, ret_splits);
 }

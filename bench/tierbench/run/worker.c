@@ -39,6 +39,7 @@ struct run_worker {
     struct slot *free;
     struct slot *refused; /* Reads to be repeated */
     uint64_t under_way;
+    uint64_t sent;
     uint64_t absent;
     uint64_t ended_ns;
     uint64_t late_ns; /* See struct run_result */
@@ -196,6 +197,7 @@ static void *make_requests(void *argument)
         if (paced && !wait_for_time(worker, request.time_us)) {
             break;
         }
+        worker->sent++;
         if (request.op != 'r') {
             uint64_t began_ns = clock_now_ns();
             run_write(worker->run, request.key, 1, request.op == 'w');
@@ -273,6 +275,7 @@ uint64_t run_worker_join(struct run_worker *worker, struct run_result *result)
     for (size_t call = 0; call < RUN_CALLS; call++) {
         latency_merge(&result->latencies[call], &worker->latencies[call]);
     }
+    result->sent += worker->sent;
     result->absent += worker->absent;
     if (worker->late_ns > result->late_ns) {
         result->late_ns = worker->late_ns;

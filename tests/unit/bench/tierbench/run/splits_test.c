@@ -1,39 +1,93 @@
 /* Cost against latency, also from runs that measured too little. */
 #include "lib/test.h"
 
-#include "tierbench/run/splits.h"
+#include "tierbench/run/advice.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* A latency of 0 means that the tier answered no read. */
-static struct run_splits splits_of(uint64_t hot_us, uint64_t warm_us, uint64_t cold_us,
-                                   double target_us)
+/* A load of 1 GB, of which the run kept a fifth on the SSD. The model expects 80 % of its reads
+ * from memory, and at best 5 % from the disk. */
+struct trial {
+    uint64_t latencies_us[RUN_CALLS_READ]; /* 0: the tier answered no read */
+    uint64_t reads[RUN_CALLS_READ];
+    double target_us;
+    double sample_share;
+    uint64_t warm_used_bytes;
+    uint64_t second_cold_us; /* If not 0, a second round has this latency */
+};
+
+static const struct trial settled = {.latencies_us = {1, 20, 5000},
+                                     .reads = {800, 150, 50},
+                                     .target_us = 100,
+                                     .sample_share = 1,
+                                     .warm_used_bytes = 200000000};
+
+static char told[4096]; /* The findings of the last trial, as JSON */
+
+static void add_round(struct run_outcome *outcome, const struct trial *trial)
 {
-    static const struct tiers_cost_curve curve = {3, {{1e7, 0.5}, {1e8, 0.8}, {5e8, 0.95}}};
-    const struct run_options options = {
-        .hot_bytes = 100000000, .target_us = target_us, .prices_each = {4, 0.1, 0.02}};
-    const uint64_t latencies_us[] = {hot_us, warm_us, cold_us};
     struct run_result *result = calloc(1, sizeof(*result));
-    static struct run_outcome outcome;
-    struct run_splits splits;
 
     result->complete = result->modelled = true;
     result->seconds = 1;
+    result->sample_share = trial->sample_share;
     result->after.warm_keys = 100;
     result->after.cold_keys = 80;
-    result->model = (struct tiers_cost_input){
-        .memory_bytes = 1e9, .data_bytes = 1e9, .hot_curve = curve, .value_curve = curve};
+    result->after.warm_used_bytes = trial->warm_used_bytes;
+    result->model =
+        (struct tiers_cost_input){.memory_bytes = 1e9,
+                                  .data_bytes = 1e9,
+                                  .hot_curve = {3, {{1e7, 0.5}, {1e8, 0.8}, {5e8, 0.95}}},
+                                  .value_curve = {3, {{1e7, 0.6}, {2e8, 0.95}, {5e8, 0.99}}}};
     for (size_t tier = 0; tier < RUN_CALLS_READ; tier++) {
-        if (latencies_us[tier] > 0) {
-            latency_add(&result->latencies[tier], latencies_us[tier] * 1000);
+        for (size_t i = 0; trial->latencies_us[tier] > 0 && i < trial->reads[tier]; i++) {
+            latency_add(&result->latencies[tier], trial->latencies_us[tier] * 1000);
         }
     }
-    assert_int_equal(run_outcome_add(&outcome, result, &(struct run_cost){0}), 0);
-    run_splits(&options, &outcome, &splits);
-    run_outcome_clear(&outcome);
+    struct run_cost cost = {.tiered = 0.75, .fixed = 0.25, .memory = 4};
+    assert_int_equal(run_outcome_add(outcome, result, &cost), 0);
     free(result);
+}
+
+static struct run_splits splits_after(struct trial trial)
+{
+    const struct run_options options = {
+        .hot_bytes = 100000000, .target_us = trial.target_us, .prices_each = {4, 0.1, 0.02}};
+    static struct run_outcome outcome;
+    struct run_outcome *outcomes[] = {&outcome};
+    struct run_splits splits;
+    json_t *findings = json_array();
+
+    add_round(&outcome, &trial);
+    if (trial.second_cold_us > 0) {
+        trial.latencies_us[TIERS_TIER_COLD] = trial.second_cold_us;
+        add_round(&outcome, &trial);
+    }
+    run_splits(&options, &outcome, &splits);
+    run_advice_tell(
+        findings, &(struct run_report){.options = &options, .outcomes = outcomes, .n_outcomes = 1});
+    told[json_dumpb(findings, told, sizeof(told) - 1, 0)] = '\0';
+    json_decref(findings);
+    run_outcome_clear(&outcome);
     return splits;
+}
+
+static struct run_splits splits_of(uint64_t hot_us, uint64_t warm_us, uint64_t cold_us,
+                                   double target_us)
+{
+    struct trial trial = settled;
+
+    memcpy(trial.latencies_us, (uint64_t[]){hot_us, warm_us, cold_us}, sizeof(trial.latencies_us));
+    trial.target_us = target_us;
+    return splits_after(trial);
+}
+
+static void assert_told(const char *part)
+{
+    if (strstr(told, part) == NULL) {
+        fail_msg("\"%s\" is not in: %s", part, told);
+    }
 }
 
 static void each_dearer_split_is_faster(void **state)
@@ -58,8 +112,10 @@ static void without_a_target_the_cheapest_is_as_fast_as_the_run(void **state)
     assert_float_equal(splits.measured.warm_bytes / 1e9, 0.2, 1e-6);
     assert_true(splits.target_us == splits.measured.latency_us && splits.cheapest.feasible);
     assert_true(splits.cheapest.cost < splits.measured.cost);
+    assert_told("as in this run");
     assert_true(splits_of(1, 20, 5000, 10).cheapest.latency_us <= 10.001);
     assert_false(splits_of(1, 20, 5000, 0.5).cheapest.feasible);
+    assert_told("[\"No split meets the target of 0.50");
 }
 
 static void without_cold_reads_no_split_uses_the_cold_tier(void **state)
@@ -69,7 +125,7 @@ static void without_cold_reads_no_split_uses_the_cold_tier(void **state)
     assert_non_null(strstr(splits.caveat, "only memory and SSD"));
     assert_true(splits.n_frontier > 1 && splits.cheapest.cold_bytes == 0);
     assert_true(splits.frontier[0].cold_bytes == 0 && splits.frontier[0].share_warm == 1);
-    assert_float_equal(splits.frontier[0].cost, 0.1, 1e-6);
+    assert_float_equal(splits.frontier[0].cost, 0.1 * 16 / 15, 1e-6);
 }
 
 static void no_assumption_makes_a_tier_faster(void **state)
@@ -79,13 +135,78 @@ static void no_assumption_makes_a_tier_faster(void **state)
     assert_non_null(strstr(unordered.caveat, "faster than the one above"));
     assert_float_equal(unordered.frontier[0].latency_us, 50, 0.01);
     assert_non_null(strstr(without_warm.caveat, "as slow as the cold tier"));
-    assert_float_equal(without_warm.measured.latency_us, 0.8 + 0.2 * 70, 0.01);
+    assert_float_equal(without_warm.predicted_us, 0.8 + 0.2 * 70, 0.01);
 }
 
 static void reads_from_memory_alone_give_no_splits(void **state)
 {
     assert_non_null(strstr(splits_of(1, 0, 0, 0).unknown, "Lower --hot-bytes"));
     assert_non_null(strstr(splits_of(0, 0, 0, 0).unknown, "answered no read"));
+}
+
+static void the_ssd_has_room_for_pages_and_the_disk_for_dead_records(void **state)
+{
+    struct trial trial = settled;
+
+    trial.warm_used_bytes *= 2;
+    struct tiers_cost_split split = splits_after(trial).cheapest;
+    assert_told("Allow 256 MiB more of disk");
+    assert_true(split.warm_bytes > 1e8 && split.cold_bytes > 1e8);
+    assert_float_equal((split.warm_bytes * 15 / 16 / 2 + split.cold_bytes / 2) / 1e9, 1, 1e-6);
+    assert_float_equal(
+        split.cost, (4 * split.hot_bytes + 0.1 * split.warm_bytes + 0.02 * split.cold_bytes) / 1e9,
+        1e-6);
+}
+
+static void a_warm_tier_that_has_not_settled_needs_more_ssd_and_is_told(void **state)
+{
+    struct run_splits good = splits_after(settled);
+    struct trial trial = settled;
+
+    assert_null(strstr(told, "Warning"));
+    assert_told("run again with --hot-bytes ");
+    trial.reads[TIERS_TIER_WARM] = 50;
+    trial.reads[TIERS_TIER_COLD] = 150;
+    struct run_splits poor = splits_after(trial);
+    assert_told("Warning: the tiers had not settled");
+    assert_float_equal(poor.predicted_us, poor.measured.latency_us, 0.1);
+    assert_true(poor.cheapest.warm_bytes > 1.5 * good.cheapest.warm_bytes);
+    assert_null(strstr(told, "far off"));
+    trial.reads[TIERS_TIER_HOT] = 100;
+    splits_after(trial);
+    assert_told("Warning: the model is far off");
+}
+
+static void the_advice_on_a_sample_is_for_all_keys_but_its_check_is_not(void **state)
+{
+    struct run_splits whole = splits_after(settled);
+    char *check = strndup(strstr(told, "--hot-bytes"), strlen("--hot-bytes 1KiB --warm-bytes 123"));
+    struct trial trial = settled;
+
+    trial.sample_share = 0.01;
+    struct run_splits sample = splits_after(trial);
+    assert_float_equal(sample.cheapest.warm_bytes / whole.cheapest.warm_bytes, 100, 1e-4);
+    assert_float_equal(sample.cheapest.cost / whole.cheapest.cost, 100, 1e-4);
+    assert_float_equal(sample.measured.cost, 50, 1e-4);
+    assert_float_equal(sample.memory_cost, 400, 1e-4);
+    assert_told("a month, for all keys.");
+    assert_told(check);
+    free(check);
+}
+
+static void rounds_give_the_range_of_the_split(void **state)
+{
+    struct trial trial = settled;
+
+    splits_after(trial);
+    assert_told("The split moves with the measured latencies");
+    trial.second_cold_us = 20000;
+    struct run_splits splits = splits_after(trial);
+    assert_true(splits.least.warm_bytes < splits.cheapest.warm_bytes &&
+                splits.cheapest.warm_bytes < splits.most.warm_bytes);
+    assert_told("Over the 2 rounds");
+    assert_told("The tiers of this run cost 0.500 a month");
+    assert_told("adds 0.250 to these and to each split. Only the measured cost of 0.750");
 }
 
 int main(void)
@@ -96,6 +217,10 @@ int main(void)
         cmocka_unit_test(without_cold_reads_no_split_uses_the_cold_tier),
         cmocka_unit_test(no_assumption_makes_a_tier_faster),
         cmocka_unit_test(reads_from_memory_alone_give_no_splits),
+        cmocka_unit_test(the_ssd_has_room_for_pages_and_the_disk_for_dead_records),
+        cmocka_unit_test(a_warm_tier_that_has_not_settled_needs_more_ssd_and_is_told),
+        cmocka_unit_test(the_advice_on_a_sample_is_for_all_keys_but_its_check_is_not),
+        cmocka_unit_test(rounds_give_the_range_of_the_split),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
