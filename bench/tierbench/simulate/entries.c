@@ -1,8 +1,6 @@
 /* See entries.h. Only this file writes the struct. */
 #include "tierbench/simulate/entries.h"
 
-#include "tierbench/base/area.h"
-
 #include <errno.h>
 
 #define SLAB_NODES ((size_t)1 << ENTRIES_SLAB_SHIFT)
@@ -130,7 +128,7 @@ uint32_t entries_add(struct entries *entries, uint64_t key_hash, uint32_t size)
 
 void entries_remove(struct entries *entries, struct policy_node *node)
 {
-    __builtin_prefetch(entries_home(entries, node->key_hash));
+    area_prefetch(entries_home(entries, node->key_hash));
     node->key_hash = ~node->key_hash; /* No search finds it: that hash has another tag */
     if (entries->n_removed - entries->n_released == ENTRIES_LEAVING) {
         uint32_t number = release_oldest(entries);

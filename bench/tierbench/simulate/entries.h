@@ -10,6 +10,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H
 
+#include "tierbench/base/area.h"
 #include "tiers/policy.h"
 
 #define ENTRIES_NONE        UINT32_MAX
@@ -95,7 +96,7 @@ static inline void entries_prefetch_node(const struct entries *entries, uint64_t
     /* Without a match it asks for node 0, which saves a branch that is hard to predict. */
     uint32_t number = bucket->numbers[__builtin_ctzll(bits | UINT64_C(1) << 47) / 8];
 
-    __builtin_prefetch(entries_node(entries, number & -(uint32_t)(bits != 0)));
+    area_prefetch(entries_node(entries, number & -(uint32_t)(bits != 0)));
 }
 
 /* Returns the number of the key's entry, or ENTRIES_NONE. */

@@ -110,7 +110,7 @@ static int replay_view(struct cache *cache, const struct trace_view *view)
 
     for (size_t i = 0; i < view->n && error == 0; i++) {
         if (i + LOOK_AHEAD < view->n) {
-            __builtin_prefetch(entries_home(&cache->entries, view->hashes[i + LOOK_AHEAD]));
+            area_prefetch(entries_home(&cache->entries, view->hashes[i + LOOK_AHEAD]));
             if (far) {
                 entries_prefetch_node(&cache->entries, view->hashes[i + LOOK_AHEAD / 2]);
             }

@@ -80,7 +80,7 @@ static struct key *table_find(const struct table *table, uint64_t hash)
 
 static void table_prefetch(const struct table *table, uint64_t hash)
 {
-    __builtin_prefetch(&table->slots[hash & (table->n_slots - 1)]);
+    area_prefetch(&table->slots[hash & (table->n_slots - 1)]);
 }
 
 static void table_free(struct table *table)
