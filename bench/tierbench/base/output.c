@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -32,6 +33,31 @@ int output_check(const char *path)
     return 0;
 }
 
+static bool same_inode(const struct stat *a, const struct stat *b)
+{
+    return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* Looks at the folder of a path, and returns the name in it. NULL if there is no such folder. */
+static const char *split_path(const char *path, struct stat *ret_folder)
+{
+    const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+    char folder[PATH_MAX];
+
+    snprintf(folder, sizeof(folder), "%.*s.", (int)(name - path), path);
+    return stat(folder, ret_folder) == 0 ? name : NULL;
+}
+
+/* For files that do not exist yet. */
+static bool same_place(const char *a, const char *b)
+{
+    struct stat folder_a, folder_b;
+    const char *name_a = split_path(a, &folder_a), *name_b = split_path(b, &folder_b);
+
+    return name_a != NULL && name_b != NULL && strcmp(name_a, name_b) == 0 &&
+           same_inode(&folder_a, &folder_b);
+}
+
 /* Devices and pipes take any number of reports. */
 static bool same_file(const char *a, const char *b, bool a_is_read)
 {
@@ -41,10 +67,9 @@ static bool same_file(const char *a, const char *b, bool a_is_read)
         return false;
     }
     if ((a_is_read && strcmp(a, "-") == 0 ? fstat(STDIN_FILENO, &of_a) : stat(a, &of_a)) != 0) {
-        return !a_is_read && strcmp(a, b) == 0;
+        return !a_is_read && same_place(a, b);
     }
-    return S_ISREG(of_a.st_mode) && stat(b, &of_b) == 0 && of_a.st_dev == of_b.st_dev &&
-           of_a.st_ino == of_b.st_ino;
+    return S_ISREG(of_a.st_mode) && stat(b, &of_b) == 0 && same_inode(&of_a, &of_b);
 }
 
 int output_check_apart(const char *const *paths, size_t n_inputs, size_t n)

@@ -19,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#define KEYS_WARNED         500000 /* That no request uses, and whose loading takes seconds */
 #define VALUE_BYTES_DEFAULT "256"
 
 /* Reads "256", "1KiB" or "64-4096". */
@@ -117,6 +118,13 @@ static int open_trace(struct source *source, const struct source_options *option
     }
     json_t *caveats = json_array();
     trace_tell_caveats(&source->trace, caveats);
+    if (round == 0 && options->requests > 0 &&
+        source->trace.n_keys_all > options->requests + KEYS_WARNED) {
+        results_say(caveats,
+                    "All %" PRIu64 " keys of the trace are written first, whatever --requests "
+                    "says. A shorter trace loads faster.",
+                    source->trace.n_keys_all);
+    }
     results_warn(caveats);
     source->from_trace = true;
     if (source->trace.n_requests == 0) {

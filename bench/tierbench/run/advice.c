@@ -125,13 +125,14 @@ static void tell_costs(json_t *findings, const struct run_outcome *outcome,
         fixed += outcome->costs[i].fixed / (double)outcome->n_rounds;
         fixed_bytes += outcome->costs[i].fixed_bytes / (double)outcome->n_rounds;
     }
-    results_say(findings,
-                "The tiers of this run cost %s a month, and all data in memory would cost %s. The "
-                "engine's fixed memory of %s adds %s to these and to each split. Only the measured "
-                "cost of %s includes it.",
-                cost_text(splits->measured.cost).text, cost_text(splits->memory_cost).text,
-                size_text(fixed_bytes).text, cost_text(fixed).text,
-                cost_text(run_outcome_mean(outcome, FIGURE_cost)).text);
+    results_say(
+        findings,
+        "The tiers of this run cost %s a month%s, and all data in memory would cost %s. The "
+        "engine's fixed memory of %s adds %s to these and to each split. Only the measured "
+        "cost of %s includes it.",
+        cost_text(splits->measured.cost).text, sample_share < 1 ? " if scaled to all keys" : "",
+        cost_text(splits->memory_cost).text, size_text(fixed_bytes).text, cost_text(fixed).text,
+        cost_text(run_outcome_mean(outcome, FIGURE_cost)).text);
     if (sample_share < 1) {
         results_say(
             findings,

@@ -277,7 +277,7 @@ static void tell_method(const struct study *study, json_t *notes)
                     "The %zu rounds replay the same requests with other hashes of the keys. Only "
                     "policies that count by hash vary. Intervals are 95 %%.",
                     options->rounds);
-    } else {
+    } else if (study->trace.traits.sample_share == 1) {
         results_say(notes, "The figures are exact for this trace.");
     }
     if (options->n_policies > 1 && parts > 1) {
@@ -316,7 +316,8 @@ static void tell_trace(const struct study *study, json_t *notes)
     if (trace->traits.sample_share < 1) {
         results_say(notes,
                     "The trace follows %g %% of the keys. Capacities are those for all keys; the "
-                    "simulated caches are smaller by this share.",
+                    "simulated caches are smaller by this share. The figures are estimates, and a "
+                    "few popular keys can tilt them.",
                     trace->traits.sample_share * 100);
     }
 }

@@ -71,7 +71,9 @@ int simulate_table(const void *context, FILE *out)
     }
     fputc('\n', out);
     write_block(study, out, "miss ratio by objects", STUDY_BY_OBJECTS);
-    write_block(study, out, "miss ratio by bytes", STUDY_BY_BYTES);
+    if (study_cell(study, 0, 0)->sum.bytes > 0) {
+        write_block(study, out, "miss ratio by bytes", STUDY_BY_BYTES);
+    }
     write_sentences(out, simulate_findings(study));
     write_sentences(out, simulate_notes(study));
     return 0;

@@ -73,6 +73,9 @@ static int choose_capacities(struct study *study)
 {
     const struct simulate_options *options = study->options;
 
+    if (options->by_bytes && study->trace.unique_bytes == 0) {
+        fprintf(stderr, "tierbench: all sizes in the trace are 0; use --by objects\n");
+    }
     for (size_t i = 0; i < options->n_capacities; i++) {
         add_capacity(study, &options->capacities[i]);
     }

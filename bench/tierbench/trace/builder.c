@@ -139,6 +139,7 @@ static inline void advance_clock(struct trace_builder *builder, uint64_t time_us
 {
     struct trace *trace = &builder->trace;
 
+    trace->n_out_of_order += time_us < builder->latest_us;
     if (time_us >= builder->latest_us) {
         uint64_t step_us = time_us - builder->latest_us,
                  left_us = DURATION_US_MAX - trace->duration_us;

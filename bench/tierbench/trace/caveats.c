@@ -16,6 +16,12 @@ void trace_tell_caveats(const struct trace *trace, json_t *sentences)
                     "The trace's clock steps back in %" PRIu64 " place%s, and time goes on from "
                     "there. Joined files or a wrong timestamp cause this.",
                     trace->n_clock_resets, trace->n_clock_resets > 1 ? "s" : "");
+    } else if (trace->traits.ttls && trace->n_out_of_order > trace->n_requests / 100) {
+        results_say(sentences,
+                    "The time of %" PRIu64 " of %" PRIu64
+                    " requests lies before that of an earlier one. They get the later time, which "
+                    "changes when keys expire.",
+                    trace->n_out_of_order, trace->n_requests);
     }
     if (trace->traits.unused_columns[0] != '\0') {
         results_say(sentences, "These columns are not used: %s. --columns can name them.",

@@ -51,6 +51,7 @@ struct trace {
 
     uint64_t seed; /* Of a generated trace */
     uint64_t duration_us;
+    uint64_t n_out_of_order; /* Requests that got the time of the one before */
     uint64_t n_clock_resets; /* Its clock stepped back for good; the times go on from there */
     uint64_t marks_us[TRACE_MARKS]; /* Time of every mark_stride-th request */
     uint64_t mark_stride;

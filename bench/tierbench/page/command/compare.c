@@ -133,29 +133,34 @@ static void draw(struct page *page, const struct row *rows, size_t n, bool all)
     struct dot_row drawn[ROWS_DRAWN_MAX];
     struct dots chart = {
         .axis = axis_make("Change from A to B", NUMBER_CHANGE, false), .rows = drawn, .n = n};
-    bool one_subject = true;
+    bool one_subject = true, any_wide = false;
+    double reach = 2; /* An interval beyond it would squeeze all differences onto the zero line */
     char explanation[400];
 
     for (size_t i = 0; i < n; i++) {
+        reach = fmax(reach, 3 * fabs(rows[i].change.mean));
         one_subject &=
             strcmp(member_text(rows[i].json, "subject"), member_text(rows[0].json, "subject")) == 0;
     }
     for (size_t i = 0; i < n; i++) {
         const struct row *row = &rows[i];
-        drawn[i] = (struct dot_row){.group = one_subject ? NULL : row->figure_name.text,
-                                    .name = one_subject ? row->figure_name.text
-                                                        : member_text(row->json, "subject"),
-                                    .style = row->verdict->style,
-                                    .marks = {row->change}};
-        text_format(drawn[i].note, sizeof(drawn[i].note), "%s, %s",
+        bool wide = row->change.low < -reach || row->change.high > reach;
+        drawn[i] = (struct dot_row){
+            .group = one_subject ? NULL : row->figure_name.text,
+            .name = one_subject ? row->figure_name.text : member_text(row->json, "subject"),
+            .style = row->verdict->style,
+            .marks = {wide ? estimate_exact(row->change.mean) : row->change}};
+        text_format(drawn[i].note, sizeof(drawn[i].note), "%s, %s%s",
                     isnan(row->change.mean) ? "A is 0"
                                             : number_text(row->change.mean, NUMBER_CHANGE).text,
-                    row->verdict->words);
+                    row->verdict->words, wide ? " *" : "");
+        any_wide |= wide;
     }
-    text_format(explanation, sizeof(explanation), "%s%s",
+    text_format(explanation, sizeof(explanation), "%s%s%s",
                 "Each difference as a share of A, with its confidence interval. A difference is "
                 "noise if its "
                 "interval contains 0. Filled marks are real differences.",
+                any_wide ? " At a * the interval is too wide to draw; the table has it." : "",
                 all ? "" : " The figure shows only the largest differences, the real ones first.");
     html_figure_begin(page, "How B differs from A", explanation);
     dots_draw(page, &chart, false);

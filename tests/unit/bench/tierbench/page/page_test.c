@@ -7,6 +7,7 @@
 #include "lib/whole_file.h"
 #include "tierbench/page/page.h"
 
+#include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -156,11 +157,14 @@ static void a_page_replaces_the_old_one_whole_or_not_at_all(void **state)
     whole_file_write_text(in_folder(path, "page.html"), "old");
     assert_int_equal(chmod(path, 0640), 0);
     assert_int_equal(symlink("page.html", in_folder(link_path, "link.html")), 0);
+    /* Standard error may be a file beyond the limit. */
+    int errors = dup(STDERR_FILENO), nothing = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    assert_true(errors >= 0 && nothing >= 0 && dup2(nothing, STDERR_FILENO) >= 0);
     assert_int_equal(getrlimit(RLIMIT_FSIZE, &former), 0);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){4096, former.rlim_max}), 0);
     int error = page_write(results, link_path);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &former), 0);
-    clearerr(stderr); /* It may be a file beyond the limit */
+    assert_true(dup2(errors, STDERR_FILENO) >= 0 && close(errors) == 0 && close(nothing) == 0);
     assert_int_equal(error, -1);
     char *text = whole_file_read(path, NULL);
     assert_string_equal(text, "old");

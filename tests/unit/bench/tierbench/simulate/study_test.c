@@ -128,6 +128,9 @@ static void time_goes_on_in_joined_files(void **state)
     simulate(path, "--policies=lru", "--capacities=1");
     assert_in_range(count_of("expired"), 950, 1000);
     assert_non_null(strstr(told, "clock steps back in 1 place"));
+    whole_file_write_text(path, "0,a,1,9,7,set,1\n5,a,1,9,7,get,0\n0,a,1,9,7,set,1\n");
+    simulate(path, "--policies=lru", "--capacities=1");
+    assert_non_null(strstr(told, "The time of 1 of 3 requests"));
 }
 
 static void columns_that_are_not_used_are_named(void **state)
@@ -158,7 +161,7 @@ static void no_report_replaces_the_trace_or_another_report(void **state)
     static const char *const commands[] = {"simulate trace --output ./trace",
                                            "simulate trace --report trace",
                                            "simulate - --output trace <trace",
-                                           "simulate trace --output a.html --report a.html",
+                                           "simulate trace --output a.html --report ./a.html",
                                            "run trace --series ./trace",
                                            "run --report trace",
                                            "replay --http http://127.0.0.1:1 trace --output trace",
