@@ -9,7 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MEMBERS_MAX 100
+#define MEMBERS_MAX  100
+#define TEXTS        200000 /* Of each random test */
+#define UNJUDGED_MAX 20     /* Of these, jansson has no verdict on hardly any */
 
 /* As `"a":text` members: NAME=KIND:VALUE, each followed by a blank. */
 static void expect_members(const char *body, size_t n, const char *wanted)
@@ -220,15 +222,23 @@ static void members_and_levels_have_a_limit(void **state)
     expect_message(deep, strlen(deep), "too many objects and arrays");
 }
 
-/* jansson's loader, without its limits for numbers. */
-static json_t *judge(const char *body, size_t n)
+/* RFC 8259 allows two things that jansson refuses: a NUL in a name, and a number beyond a double.
+ * jansson stops there, and so has no verdict on the text. */
+static bool is_beyond_jansson(const json_error_t *error)
 {
-    return json_loadb(body, n, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
+    return json_error_code(error) == json_error_null_byte_in_key ||
+           json_error_code(error) == json_error_numeric_overflow;
 }
 
-static void expect_as_judged(const char *body, size_t n)
+/* Returns whether jansson had a verdict. */
+static bool expect_as_judged(const char *body, size_t n)
 {
-    json_t *judged = judge(body, n);
+    json_error_t refusal;
+    json_t *judged = json_loadb(body, n, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &refusal);
+
+    if (judged == NULL && is_beyond_jansson(&refusal)) {
+        return false;
+    }
     struct body_object object;
     struct body_error error = {0};
     bool ok = body_object_read(body, n, MEMBERS_MAX, &object, &error);
@@ -252,6 +262,20 @@ static void expect_as_judged(const char *body, size_t n)
         body_object_free(&object);
     }
     json_decref(judged);
+    return true;
+}
+
+static void what_is_beyond_jansson_is_read_all_the_same(void **state)
+{
+    static const char *const cases[][2] = {
+        {"{\"n\":-1e5033}", "n=n:-1e5033 "},
+        {"{\"o\":{\"k\\u0000y\":1}}", "o=o:{\"k\\u0000y\":1} "},
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        assert_false(expect_as_judged(cases[i][0], strlen(cases[i][0])));
+        expect_members(cases[i][0], strlen(cases[i][0]), cases[i][1]);
+    }
 }
 
 static void random_texts_are_objects_exactly_when_jansson_says_so(void **state)
@@ -260,8 +284,9 @@ static void random_texts_are_objects_exactly_when_jansson_says_so(void **state)
                                         "\"a\"", "\"b\"",   "1",  "-2.5", "0",      "e1",  "true",
                                         "null",  "\"\\n\"", "\"", "\\",   "\"c\":", "\r\n"};
     struct random random = random_new();
+    unsigned unjudged = 0;
 
-    for (int i = 0; i < 200000; i++) {
+    for (int i = 0; i < TEXTS; i++) {
         char body[256] = "{";
         size_t n = 1 + random_below(&random, 14), used = 1;
         for (size_t j = 0; j < n; j++) {
@@ -270,8 +295,9 @@ static void random_texts_are_objects_exactly_when_jansson_says_so(void **state)
             used += strlen(part);
         }
         body[used++] = '}';
-        expect_as_judged(body, used);
+        unjudged += !expect_as_judged(body, used);
     }
+    assert_in_range(unjudged, 0, UNJUDGED_MAX);
 }
 
 static void a_changed_byte_is_judged_as_jansson_does(void **state)
@@ -280,9 +306,10 @@ static void a_changed_byte_is_judged_as_jansson_does(void **state)
         "{\"k\\u00e9y\":\"v\\ud83d\\ude00\", \"n\":-1.5e+3,\"o\":{\"x\":[true,"
         "false,null,\"\xc3\xa9\",{}],\"y\":\"\\\\\\\"\"},\"z\":0}\n";
     struct random random = random_new();
+    unsigned unjudged = 0;
 
-    expect_as_judged(text, sizeof(text) - 1);
-    for (int i = 0; i < 200000; i++) {
+    assert_true(expect_as_judged(text, sizeof(text) - 1));
+    for (int i = 0; i < TEXTS; i++) {
         char body[sizeof(text)];
         size_t n = sizeof(text) - 1;
         memcpy(body, text, n);
@@ -292,8 +319,9 @@ static void a_changed_byte_is_judged_as_jansson_does(void **state)
             body[1 + random_below(&random, n - 1)] =
                 is_known ? text[random_below(&random, n)] : other;
         }
-        expect_as_judged(body, n - random_below(&random, 3));
+        unjudged += !expect_as_judged(body, n - random_below(&random, 3));
     }
+    assert_in_range(unjudged, 0, UNJUDGED_MAX);
 }
 
 int main(void)
@@ -305,6 +333,7 @@ int main(void)
         cmocka_unit_test(what_is_no_object_is_called_by_its_name),
         cmocka_unit_test(wide_characters_are_told_from_texts_that_are_damaged),
         cmocka_unit_test(members_and_levels_have_a_limit),
+        cmocka_unit_test(what_is_beyond_jansson_is_read_all_the_same),
         cmocka_unit_test(random_texts_are_objects_exactly_when_jansson_says_so),
         cmocka_unit_test(a_changed_byte_is_judged_as_jansson_does),
     };
