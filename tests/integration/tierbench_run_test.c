@@ -480,7 +480,8 @@ static void the_findings_tell_how_little_of_a_trace_was_played(void **state)
     struct process_result result =
         tierbench("run", "--dir", data_dir, "--requests=2", "--policy=lru,arc", path, NULL);
     assert_contains(result.output, "only the first 50 % of the trace");
-    assert_contains(result.output, "lru answered no read in 1 of 1 rounds");
+    assert_contains(result.output, "lru answered no read in 1 of 1 round.");
+    assert_contains(result.output, "; 1 thread, hot ");
     assert_contains(result.output, "\nlru                 0        -        -        -");
     assert_contains(result.output, "The cheapest split is not known");
     assert_null(strstr(result.output, "times as much"));

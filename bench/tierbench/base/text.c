@@ -1,6 +1,7 @@
 /* See text.h. A NUL is no continuation byte, so that nothing after the end of a text is read. */
 #include "tierbench/base/text.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -91,6 +92,21 @@ char *text_utf8(const char *text)
         *to = '\0';
     }
     return copy;
+}
+
+struct text_count text_count(uint64_t n, const char *noun)
+{
+    struct text_count count;
+    int length = (int)strlen(noun);
+    const char *ending = n == 1 ? "" : noun[length - 1] == 's' ? "es" : "s";
+
+    if (n != 1 && length > 1 && noun[length - 1] == 'y' &&
+        strchr("aeou", noun[length - 2]) == NULL) {
+        length--;
+        ending = "ies";
+    }
+    text_format(count.text, sizeof(count.text), "%" PRIu64 " %.*s%s", n, length, noun, ending);
+    return count;
 }
 
 void text_group_digits(char *text, size_t size)

@@ -3,6 +3,7 @@
 #define TIERKV_BENCH_TIERBENCH_BASE_TEXT_H
 
 #include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 
 /* Like snprintf(), but cuts a long text only between two UTF-8 characters. `size` is at least 1. */
@@ -12,6 +13,14 @@ __attribute__((format(printf, 3, 4))) void text_format(char *text, size_t size, 
 /* Returns a copy with U+FFFD for each byte that is not UTF-8. The caller frees it. NULL if out of
  * memory. */
 char *text_utf8(const char *text);
+
+struct text_count {
+    char text[64];
+};
+
+/* Returns "1 key" or "2 keys". `noun` is a singular with a regular plural, such as "access" or
+ * "policy". */
+struct text_count text_count(uint64_t n, const char *noun);
 
 /* Puts commas between the thousands of each number in the text, as far as `size` has room. */
 void text_group_digits(char *text, size_t size);

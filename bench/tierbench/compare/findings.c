@@ -85,8 +85,9 @@ static void tell_outcome(const struct comparison *comparison, enum outcome outco
                     figure_text(id, figure_interval(id, &row->a).mean).text,
                     figure_text(id, figure_interval(id, &row->b).mean).text);
     }
-    results_say(findings, "%s in %zu of %zu figures.%s%s", openings[outcome], n, comparison->n_rows,
-                example, outcome == OUTCOME_UNKNOWN ? " Measure both with --rounds 5." : "");
+    results_say(findings, "%s in %zu of %s.%s%s", openings[outcome], n,
+                text_count(comparison->n_rows, "figure").text, example,
+                outcome == OUTCOME_UNKNOWN ? " Measure both with --rounds 5." : "");
 }
 
 static void describe(const json_t *value, char text[TEXT_BYTES])

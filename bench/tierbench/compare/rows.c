@@ -126,6 +126,9 @@ static void name_subject(const struct comparison *comparison, const struct compa
     group_digits(b->capacity, capacity_b);
     if (comparison->a->command != COMPARE_SIMULATE) {
         text_format(row->subject, sizeof(row->subject), "%s", policy);
+    } else if (a->capacity == 1 && b->capacity == 1) {
+        text_format(row->subject, sizeof(row->subject), "%s at 1 %s", policy,
+                    strcmp(unit_of(comparison->a), "bytes") == 0 ? "byte" : "object");
     } else if (a->capacity == b->capacity) {
         text_format(row->subject, sizeof(row->subject), "%s at %s %s", policy, capacity_a,
                     unit_of(comparison->a));

@@ -7,6 +7,7 @@
 
 #include "tierbench/base/clock.h"
 #include "tierbench/base/pace.h"
+#include "tierbench/base/text.h"
 #include "tierbench/replay/report.h"
 
 #include <inttypes.h>
@@ -72,8 +73,8 @@ static void watch_workers(struct replay *replay, const char *doing, uint64_t unt
             atomic_store(&replay->phase, REPLAY_STOP);
         }
         if (shown && i % WATCHES_SHOWN == 0) {
-            fprintf(stderr, "\r\033[K%s: %" PRIu64 " requests", doing,
-                    atomic_load_explicit(&replay->completed, memory_order_relaxed));
+            fprintf(stderr, "\r\033[K%s: %s", doing,
+                    text_count(atomic_load(&replay->completed), "request").text);
         }
     }
     if (shown) {

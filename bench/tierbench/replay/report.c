@@ -30,9 +30,9 @@ static void table_hits(const struct replay_report *report, FILE *out)
         fprintf(out, "reads answered by, and moved there: unknown: %s\n", report->hits_unknown);
         return;
     }
-    fprintf(out,
-            "reads answered by, on the %zu nodes named: hot %.2f %%, warm %.2f %%, cold %.2f %%\n",
-            report->nodes_counted, reads > 0 ? 100 * (double)hits->hot / reads : 0,
+    fprintf(out, "reads answered by, on the %s named: hot %.2f %%, warm %.2f %%, cold %.2f %%\n",
+            text_count(report->nodes_counted, "node").text,
+            reads > 0 ? 100 * (double)hits->hot / reads : 0,
             reads > 0 ? 100 * (double)hits->warm / reads : 0,
             reads > 0 ? 100 * (double)hits->cold / reads : 0);
     fprintf(out, "moved there: flushed %.1f MiB, demoted %.1f MiB, compacted %.1f MiB\n",
@@ -71,8 +71,9 @@ static void table_calls(const struct replay_report *report, FILE *out)
         }
         fprintf(out, " %10.1f\n", (double)latency->max_ns / 1000);
     }
-    fprintf(out, "\nrequests per second: %.0f, with %" PRIu64 " redirects followed\n",
-            (double)count_answered(counts) / report->seconds, counts->redirects);
+    fprintf(out, "\nrequests per second: %.0f, with %s followed\n",
+            (double)count_answered(counts) / report->seconds,
+            text_count(counts->redirects, "redirect").text);
     fprintf(out, "errors: %" PRIu64, replay_counts_errors(counts));
     for (size_t status = 0; status < REPLAY_STATUS_MAX; status++) {
         uint64_t n = counts->statuses[status] - (status == 404 ? counts->absent : 0);
@@ -98,9 +99,8 @@ json_t *replay_report_findings(const struct replay_report *report)
     }
     if (errors > 0) {
         results_say(findings,
-                    "%" PRIu64 " of %" PRIu64
-                    " requests failed. Rates and latencies leave them out.",
-                    errors, errors + count_answered(&report->counts));
+                    "%" PRIu64 " of %s failed. Rates and latencies leave failed requests out.",
+                    errors, text_count(errors + count_answered(&report->counts), "request").text);
     }
     if (errors > 0 && report->silence_seconds >= SILENCE_SECONDS_TOLD) {
         results_say(findings,
@@ -111,9 +111,8 @@ json_t *replay_report_findings(const struct replay_report *report)
         results_say(findings, "Keys were not found, because --load 0 did not write them.");
     }
     if (report->interrupted) {
-        results_say(findings,
-                    "A signal ended the replay. Only the %" PRIu64 " finished rounds count.",
-                    report->options->rounds);
+        results_say(findings, "A signal ended the replay. These results cover %s.",
+                    text_count(report->options->rounds, "whole round").text);
     }
     ranking_tell(findings, &cluster, 1, report->options->rounds);
     source_tell_coverage(findings, report->trace_requests, report->sent_least, report->sent_most);
@@ -153,8 +152,9 @@ static int write_table(const void *context, FILE *out)
 
     text_format(load, sizeof(load), "%s", report->load);
     text_make_printable(load);
-    fprintf(out, "%s; reads %s; %" PRIu64 " threads, %" PRIu64 " requests in flight each, %s\n",
-            load, options->level, options->threads, options->in_flight, options->http);
+    fprintf(out, "%s; reads %s; %s, %s in flight each, %s\n", load, options->level,
+            text_count(options->threads, "thread").text,
+            text_count(options->in_flight, "request").text, options->http);
     if (options->rounds > 1) {
         fprintf(out, "all %" PRIu64 " rounds together:\n", options->rounds);
     }

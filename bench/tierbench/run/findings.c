@@ -1,6 +1,7 @@
 /* The sentences of `tierbench run`: what it found, and how far that holds. */
 #include "tierbench/base/ranking.h"
 #include "tierbench/base/results.h"
+#include "tierbench/base/text.h"
 #include "tierbench/run/advice.h"
 
 #include <assert.h>
@@ -31,10 +32,10 @@ static void tell_extent(json_t *findings, const struct run_report *report)
         }
         if (with_reads < outcome->n_rounds) {
             results_say(findings,
-                        "%s answered no read in %zu of %zu rounds. Its shares and read latencies "
+                        "%s answered no read in %zu of %s. Its shares and read latencies "
                         "leave these out.",
                         outcome->rounds[0]->policy, outcome->n_rounds - with_reads,
-                        outcome->n_rounds);
+                        text_count(outcome->n_rounds, "round").text);
         }
     }
     if (report->trace_requests > 0) {
@@ -62,7 +63,7 @@ json_t *run_report_findings(const struct run_report *report)
         run_advice_tell(findings, report);
     }
     if (report->n_outcomes < report->options->n_policies) {
-        results_say(findings, "%zu of %zu policies failed and are left out.",
+        results_say(findings, "%zu of %zu policies failed. The results leave failed policies out.",
                     report->options->n_policies - report->n_outcomes, report->options->n_policies);
     }
     return findings;

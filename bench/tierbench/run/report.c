@@ -86,21 +86,20 @@ static void table_moves(const struct run_result *result, FILE *out)
     const struct tiers_stats *before = &result->before, *after = &result->after;
 
     fprintf(out,
-            "\nmoved:    flushed %.1f MiB in %" PRIu64
-            " transactions, demoted %.1f MiB, compacted %.1f MiB; %" PRIu64
+            "\nmoved:    flushed %.1f MiB in %s, demoted %.1f MiB, compacted %.1f MiB; %" PRIu64
             " promoted to warm, %" PRIu64 " to hot, %" PRIu64 " evicted\n",
             (double)(after->flushed_bytes - before->flushed_bytes) / MIB,
-            after->flushes - before->flushes,
+            text_count(after->flushes - before->flushes, "transaction").text,
             (double)(after->demoted_bytes - before->demoted_bytes) / MIB,
             (double)(after->compacted_bytes - before->compacted_bytes) / MIB,
             after->promoted_warm_keys - before->promoted_warm_keys,
             after->promoted_hot_keys - before->promoted_hot_keys,
             after->evictions - before->evictions);
-    fprintf(out,
-            "tiers:    hot %.1f MiB with %" PRIu64
-            " keys, warm %.1f MiB, cold %.1f MiB with %" PRIu64 " keys in %" PRIu64 " segments\n",
-            (double)after->hot_bytes / MIB, after->hot_keys, (double)after->warm_used_bytes / MIB,
-            (double)after->cold_bytes / MIB, after->cold_keys, after->cold_segments);
+    fprintf(out, "tiers:    hot %.1f MiB with %s, warm %.1f MiB, cold %.1f MiB with %s in %s\n",
+            (double)after->hot_bytes / MIB, text_count(after->hot_keys, "key").text,
+            (double)after->warm_used_bytes / MIB, (double)after->cold_bytes / MIB,
+            text_count(after->cold_keys, "key").text,
+            text_count(after->cold_segments, "segment").text);
     fprintf(out,
             "written:  %.2f bytes for each byte put while loading, %.2f after (%.1f MiB put); %s\n",
             run_write_amplification(result->loading.disk_bytes, result->loading.put_bytes),
@@ -112,8 +111,8 @@ static void table_moves(const struct run_result *result, FILE *out)
     fprintf(out, "memory:   %.1f MiB, and %.1f MiB of mapped files\n",
             (double)result->memory_bytes / MIB, (double)result->mapped_bytes / MIB);
     if (result->absent > 0) {
-        fprintf(out, "absent:   %" PRIu64 " reads of keys that the trace had deleted\n",
-                result->absent);
+        fprintf(out, "absent:   %s of keys that the trace had deleted\n",
+                text_count(result->absent, "read").text);
     }
 }
 
@@ -130,8 +129,7 @@ static void table_cheapest(const struct run_report *report, const struct run_out
     }
     fprintf(out,
             "cheapest: hot %.1f MiB, warm %.1f MiB, cold %.1f MiB for %.4f a month; estimated mean "
-            "read "
-            "%.1f us, %s the %g us asked for%s\n",
+            "read %.1f us, %s the %g us asked for%s\n",
             cheapest->hot_bytes / MIB, cheapest->warm_bytes / MIB, cheapest->cold_bytes / MIB,
             cheapest->cost, cheapest->latency_us, cheapest->feasible ? "within" : "MISSING",
             splits.target_us,
@@ -201,9 +199,9 @@ static int write_table(const void *context, FILE *out)
 
     text_format(text, sizeof(text), "%s", report->load);
     text_make_printable(text);
-    fprintf(out, "%s; %" PRIu64 " threads, hot %.1f MiB, warm %.1f MiB\n", text,
-            report->options->threads, (double)report->options->hot_bytes / MIB,
-            (double)report->options->warm_bytes / MIB);
+    fprintf(out, "%s; %s, hot %.1f MiB, warm %.1f MiB\n", text,
+            text_count(report->options->threads, "thread").text,
+            (double)report->options->hot_bytes / MIB, (double)report->options->warm_bytes / MIB);
     run_report_cold(report, text, sizeof(text));
     text_make_printable(text);
     fprintf(out, "cold tier: %s\n", text);

@@ -13,7 +13,7 @@
 
 #define NAMES_BYTES           1024
 #define REFUSALS_TOLD_DIVISOR 10
-#define CAPACITY_BYTES        96
+#define CAPACITY_BYTES        128
 #define CAPACITIES_TOLD       5 /* The first, the last, and some between them */
 
 /* A list of names for a sentence. */
@@ -48,13 +48,16 @@ static void capacity_text(const struct study *study, size_t c, char text[CAPACIT
     for (; amount >= 1024 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++) {
         amount /= 1024;
     }
-    if (study->options->by_bytes) {
+    if (study->options->by_bytes && unit == 0) {
+        snprintf(text, CAPACITY_BYTES, "%s (%s %% of the data)",
+                 text_count(capacity->whole, "byte").text, share);
+    } else if (study->options->by_bytes) {
         snprintf(text, CAPACITY_BYTES,
                  amount < 1000 ? "%.3g %s (%s %% of the data)" : "%.0f %s (%s %% of the data)",
                  amount, units[unit], share);
     } else {
-        snprintf(text, CAPACITY_BYTES, "%" PRIu64 " object%s (%s %% of the keys)", capacity->whole,
-                 capacity->whole == 1 ? "" : "s", share);
+        snprintf(text, CAPACITY_BYTES, "%s (%s %% of the keys)",
+                 text_count(capacity->whole, "object").text, share);
     }
     text_group_digits(text, CAPACITY_BYTES);
 }
@@ -328,7 +331,8 @@ json_t *simulate_notes(const struct study *study)
 
     tell_method(study, notes);
     if (study->warmup > 0) {
-        results_say(notes, "The first %" PRIu64 " requests only filled the cache.", study->warmup);
+        results_say(notes, "The warm-up of %s only filled the cache.",
+                    text_count(study->warmup, "request").text);
     }
     tell_trace(study, notes);
     for (size_t p = 0; p < study->options->n_policies; p++) {

@@ -61,10 +61,10 @@ int simulate_table(const void *context, FILE *out)
 
     text_format(name, sizeof(name), "%s", study->name);
     text_make_printable(name);
-    fprintf(out, "%s: %" PRIu64 " accesses, %" PRIu64 " keys", name, trace->n_accesses,
-            trace->n_keys);
+    fprintf(out, "%s: %s, %s", name, text_count(trace->n_accesses, "access").text,
+            text_count(trace->n_keys, "key").text);
     if (trace->traits.sizes) {
-        fprintf(out, ", %" PRIu64 " bytes in all", trace->unique_bytes);
+        fprintf(out, ", %s in all", text_count(trace->unique_bytes, "byte").text);
     }
     if (study->options->trace != NULL && !trace->traits.plain) {
         fprintf(out, "; format %s", trace->traits.format);

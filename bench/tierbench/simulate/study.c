@@ -2,6 +2,7 @@
  * replays the file with other hashes. The caller's thread starts the others. */
 #include "tierbench/simulate/study.h"
 
+#include "tierbench/base/text.h"
 #include "tierbench/simulate/jobs.h"
 #include "tierbench/trace/builder.h"
 #include "tierbench/trace/generate.h"
@@ -52,10 +53,9 @@ static void add_capacity(struct study *study, const struct simulate_capacity *as
         capacity.simulated = (uint64_t)llround((double)asked->absolute * sample);
     }
     if (capacity.simulated == 0 && asked->share > 0) {
-        fprintf(stderr,
-                "tierbench: skipped capacity %g%%: it is less than one of the trace's %" PRIu64
-                " %s\n",
-                asked->share * 100, all, study->options->by_bytes ? "bytes" : "keys");
+        fprintf(stderr, "tierbench: skipped capacity %g%%: it is less than one of the trace's %s\n",
+                asked->share * 100,
+                text_count(all, study->options->by_bytes ? "byte" : "key").text);
         return;
     }
     if (capacity.simulated == 0) {
@@ -96,7 +96,8 @@ static int choose_warmup(struct study *study)
     study->warmup =
         study->options->warmup_requests + (uint64_t)(study->options->warmup_share * (double)all);
     if (study->warmup >= all) {
-        fprintf(stderr, "tierbench: --warmup takes all %" PRIu64 " requests of the trace\n", all);
+        fprintf(stderr, "tierbench: --warmup takes the whole trace of %s\n",
+                text_count(all, "request").text);
         return -1;
     }
     study->n_parts = simulation_parts(&study->trace, study->warmup);

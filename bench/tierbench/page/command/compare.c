@@ -98,7 +98,7 @@ static void write_facts(struct page *page, const struct row *rows, size_t n)
         for (size_t i = 0; i < n; i++) {
             count += rows[i].verdict == verdict;
         }
-        snprintf(text, sizeof(text), "%zu of %zu figures", count, n);
+        text_format(text, sizeof(text), "%zu of %s", count, text_count(n, "figure").text);
         html_fact(page, verdict->term, count > 0 ? text : "");
     }
     html_facts_end(page);

@@ -87,6 +87,16 @@ static void a_long_text_continues_below_its_beginning(void **state)
     free(output);
 }
 
+static void only_one_has_the_singular(void **state)
+{
+    assert_string_equal(text_count(1, "access").text, "1 access");
+    assert_string_equal(text_count(1, "policy").text, "1 policy");
+    assert_string_equal(text_count(0, "key").text, "0 keys");
+    assert_string_equal(text_count(2, "policy").text, "2 policies");
+    assert_string_equal(text_count(21, "whole round").text, "21 whole rounds");
+    assert_string_equal(text_count(UINT64_MAX, "access").text, "18446744073709551615 accesses");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +105,7 @@ int main(void)
         cmocka_unit_test(a_text_is_cut_between_characters),
         cmocka_unit_test(thousands_get_commas_while_there_is_room),
         cmocka_unit_test(a_long_text_continues_below_its_beginning),
+        cmocka_unit_test(only_one_has_the_singular),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -224,6 +224,13 @@ static void the_page_comes_beside_the_table(void **state)
     process_result_free(&result);
 }
 
+static void one_of_a_kind_has_no_plural(void **state)
+{
+    const char *results = SIMULATE("t", "", MISSES("lru", "1", "0.5"));
+
+    assert_rows(results, results, "lru at 1 object miss_ratio equal;", "in 1 of 1 figure.");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, temp_folder_set_up, temp_folder_tear_down)
@@ -237,6 +244,7 @@ int main(void)
         TEST(other_conditions_get_a_warning),
         TEST(a_file_that_cannot_be_compared_is_named_with_the_cause),
         TEST(the_page_comes_beside_the_table),
+        cmocka_unit_test(one_of_a_kind_has_no_plural),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -201,6 +201,19 @@ static void mistakes_are_told_in_one_line(void **state)
     process_result_free(&result);
 }
 
+static void one_of_a_kind_has_no_plural(void **state)
+{
+    char path[TEMP_FOLDER_PATH_BYTES + 16];
+
+    path_of("one", path, sizeof(path));
+    whole_file_write_text(path, "a 1\n");
+    struct process_result result = simulate(path, "--by=bytes", "--capacities=1%,1", NULL);
+    assert_non_null(strstr(result.output, ": 1 access, 1 key, 1 byte in all\n"));
+    assert_non_null(strstr(result.output, "At 1 byte ("));
+    assert_non_null(strstr(result.errors, "the trace's 1 byte\n"));
+    process_result_free(&result);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +224,7 @@ int main(void)
         cmocka_unit_test(without_gnuplot_a_plot_is_refused_by_name),
         cmocka_unit_test(a_capacity_of_less_than_one_is_left_out),
         cmocka_unit_test(mistakes_are_told_in_one_line),
+        cmocka_unit_test(one_of_a_kind_has_no_plural),
     };
     return cmocka_run_group_tests(tests, temp_folder_set_up, temp_folder_tear_down);
 }
