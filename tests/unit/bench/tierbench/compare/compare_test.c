@@ -244,7 +244,7 @@ int main(void)
         TEST(other_conditions_get_a_warning),
         TEST(a_file_that_cannot_be_compared_is_named_with_the_cause),
         TEST(the_page_comes_beside_the_table),
-        cmocka_unit_test(one_of_a_kind_has_no_plural),
+        TEST(one_of_a_kind_has_no_plural),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
