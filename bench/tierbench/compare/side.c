@@ -208,6 +208,14 @@ static double latency_in(const json_t *object, const char *call, const char *cou
     return number_in(object, call, count) > 0 ? number_in(object, call, quantile) : NAN;
 }
 
+static double share_in(double hot, double warm, double cold, enum figure_id id)
+{
+    return ratio_of(id == FIGURE_share_hot    ? hot
+                    : id == FIGURE_share_warm ? warm
+                                              : cold,
+                    hot + warm + cold);
+}
+
 /* This function and the next return NAN for a figure that release 0.1.0 does not tell. */
 static double single_of_run(const json_t *policy, enum figure_id id)
 {
@@ -217,11 +225,9 @@ static double single_of_run(const json_t *policy, enum figure_id id)
 
     switch (id) {
     case FIGURE_share_hot:
-        return ratio_of(hot, reads);
     case FIGURE_share_warm:
-        return ratio_of(warm, reads);
     case FIGURE_share_cold:
-        return ratio_of(cold, reads);
+        return share_in(hot, warm, cold, id);
     case FIGURE_reads_per_second:
         return ratio_of(reads, seconds);
     case FIGURE_writes_per_second:
@@ -236,15 +242,13 @@ static double single_of_run(const json_t *policy, enum figure_id id)
 static double single_of_replay(const json_t *root, enum figure_id id)
 {
     double hot = number_in(root, "hits", "hot"), warm = number_in(root, "hits", "warm");
-    double cold = number_in(root, "hits", "cold"), reads = hot + warm + cold;
+    double cold = number_in(root, "hits", "cold");
 
     switch (id) {
     case FIGURE_share_hot:
-        return ratio_of(hot, reads);
     case FIGURE_share_warm:
-        return ratio_of(warm, reads);
     case FIGURE_share_cold:
-        return ratio_of(cold, reads);
+        return share_in(hot, warm, cold, id);
     case FIGURE_reads_per_second:
         return number_in(root, "read", "per_second");
     case FIGURE_writes_per_second:

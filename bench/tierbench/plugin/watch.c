@@ -1,28 +1,18 @@
 /* See watch.h. Signal handlers catch crashes, on a stack of their own. A handler for exit() and the
- * destructor of a thread's key catch the other ways out. watchdog.c finds the calls that hang.
- *
- * After a failure the heap may be damaged and locks may be held. So the message is one write(), and
- * the process ends with _exit(). */
+ * destructor of a thread's key catch the other ways out. watchdog.c finds the calls that hang. */
 #include "tierbench/plugin/watch.h"
 
 #include "tierbench/plugin/watchdog.h"
 
-#include <limits.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#define LIMIT_SECONDS_DEFAULT 5
-#define LIMIT_SECONDS_MIN     0.1
-#define LIMIT_SECONDS_MAX     1e6
-#define SIGNAL_STACK_BYTES    ((size_t)128 << 10)
+#define SIGNAL_STACK_BYTES ((size_t)128 << 10)
 /* A fault this near to the end of the stack counts as an overflow. */
 #define OVERFLOW_BYTES ((uintptr_t)1 << 20)
-#define LINE_BYTES_MAX (PATH_MAX + 1024)
 #define SUSPECTS_MAX   16
 
 _Thread_local struct watch_calls watch_calls;
@@ -50,44 +40,6 @@ static struct sigaction actions_before[N_CRASHES];
 static pthread_key_t thread_key;
 static _Atomic(const char *) suspects[SUSPECTS_MAX];
 
-/* ---- The last words ---- */
-
-/* Writes the texts up to NULL as one line, and ends the process. Safe in a signal handler. */
-static _Noreturn void end_with(const char *const texts[])
-{
-    static atomic_flag ending = ATOMIC_FLAG_INIT;
-    static char line[LINE_BYTES_MAX];
-
-    while (atomic_flag_test_and_set(&ending)) {
-        pause();
-    }
-    /* On a terminal, the line takes the place of a progress bar. */
-    char *end = stpcpy(line, isatty(STDERR_FILENO) ? "\r\033[Ktierbench: " : "tierbench: ");
-    for (size_t i = 0; texts[i] != NULL; i++) {
-        end = mempcpy(end, texts[i], strnlen(texts[i], (size_t)(line + sizeof(line) - 1 - end)));
-    }
-    *end++ = '\n';
-    ssize_t written = write(STDERR_FILENO, line, (size_t)(end - line));
-    (void)written; /* There is no other place to tell */
-    _exit(1);
-}
-
-static _Noreturn void end_at(const struct watch_site *site, const char *rule)
-{
-    end_with((const char *const[]){site->subject, ": ", site->function, " ", rule, NULL});
-}
-
-void watch_fail(const struct watch_site *site, const char *format, ...)
-{
-    char rule[512];
-    va_list arguments;
-
-    va_start(arguments, format);
-    vsnprintf(rule, sizeof(rule), format, arguments);
-    va_end(arguments);
-    end_at(site, rule);
-}
-
 void watch_suspect(const char *subject)
 {
     for (size_t i = 0; i < SUSPECTS_MAX; i++) {
@@ -109,7 +61,7 @@ static _Noreturn void end_with_suspects(const char *crash)
     }
     texts[n++] = ": may have damaged memory; outside of the policy's functions, tierbench ";
     texts[n] = crash;
-    end_with(texts);
+    watch_end_with(texts);
 }
 
 /* ---- Ways out of a call ---- */
@@ -134,8 +86,8 @@ static void on_crash(int number, siginfo_t *info, void *context)
     }
     if (!is_sent || info->si_pid == getpid()) {
         if (site != NULL) {
-            end_at(site, is_overflow(number, info) ? "crashed with SIGSEGV (stack overflow)"
-                                                   : crashes[i].text);
+            watch_end_at(site, is_overflow(number, info) ? "crashed with SIGSEGV (stack overflow)"
+                                                         : crashes[i].text);
         }
         if (atomic_load(&suspects[0]) != NULL) {
             end_with_suspects(crashes[i].text);
@@ -153,7 +105,7 @@ static void on_exit_called(void)
     const struct watch_site *site = atomic_load(&watch_calls.site);
 
     if (site != NULL) {
-        end_at(site, "called exit(); it must return");
+        watch_end_at(site, "called exit(); it must return");
     }
 }
 
@@ -163,7 +115,7 @@ static void on_thread_exit(void *value)
 
     (void)value;
     if (site != NULL) {
-        end_at(site, "ended its thread; it must return");
+        watch_end_at(site, "ended its thread; it must return");
     }
     watch_thread_end();
 }
@@ -208,7 +160,7 @@ void watch_thread_begin(const struct watch_site *site)
     self.stack_end = stack_end_find();
     if (!signal_stack_open() || pthread_setspecific(thread_key, &self) != 0 ||
         !watchdog_add(&self.watched, &watch_calls)) {
-        end_at(site, "cannot be watched: tierbench is out of memory or threads");
+        watch_end_at(site, "cannot be watched: tierbench is out of memory or threads");
     }
 }
 
@@ -236,37 +188,16 @@ static void on_fork_in_child(void)
     }
 }
 
-static bool limit_read(double *ret_seconds)
-{
-    const char *text = getenv(WATCH_LIMIT_VARIABLE);
-    char *end = NULL;
-
-    if (text == NULL || text[0] == '\0') {
-        *ret_seconds = LIMIT_SECONDS_DEFAULT;
-        return true;
-    }
-    double seconds = strtod(text, &end);
-    if (*end != '\0' || !(seconds >= LIMIT_SECONDS_MIN && seconds <= LIMIT_SECONDS_MAX)) {
-        fprintf(stderr, "tierbench: " WATCH_LIMIT_VARIABLE " must be a number from %.1f to %.0f\n",
-                LIMIT_SECONDS_MIN, LIMIT_SECONDS_MAX);
-        return false;
-    }
-    *ret_seconds = seconds;
-    return true;
-}
-
 bool watch_install(void)
 {
     static bool installed;
-    double limit_seconds = 0;
 
     if (installed) {
         return true;
     }
-    if (!limit_read(&limit_seconds)) {
+    if (!watchdog_limit_read()) {
         return false;
     }
-    watchdog_limit_set(limit_seconds);
     if (pthread_key_create(&thread_key, on_thread_exit) != 0 ||
         pthread_atfork(NULL, NULL, on_fork_in_child) != 0 || atexit(on_exit_called) != 0 ||
         at_quick_exit(on_exit_called) != 0) {

@@ -5,25 +5,12 @@
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_WATCH_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_WATCH_H
 
+#include "tierbench/plugin/site.h"
+
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-/* The variable of the environment that sets how long a call may take. */
-#define WATCH_LIMIT_VARIABLE "TIERBENCH_POLICY_SECONDS"
-
-/* How messages name a call. */
-struct watch_site {
-    const char *subject;  /* "./mine.so: policy mine" */
-    const char *function; /* "victim" */
-};
-
-/* What a thread is doing. Only the thread itself writes it. */
-struct watch_calls {
-    _Atomic(const struct watch_site *) site; /* NULL: it runs our own code */
-    _Atomic uint64_t n;                      /* Calls begun. 0: the thread is not watched yet */
-};
 
 extern _Thread_local struct watch_calls watch_calls __attribute__((tls_model("initial-exec")));
 
@@ -56,9 +43,5 @@ void watch_thread_end(void);
 
 /* From now on, a crash outside of all calls names `subject` too: it may have damaged memory. */
 void watch_suspect(const char *subject);
-
-/* Prints the site and the rule, and ends the process. If several threads fail, only one prints. */
-__attribute__((format(printf, 2, 3), cold)) _Noreturn void watch_fail(const struct watch_site *site,
-                                                                      const char *format, ...);
 
 #endif

@@ -6,9 +6,15 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+
+#define LIMIT_VARIABLE        "TIERBENCH_POLICY_SECONDS"
+#define LIMIT_SECONDS_DEFAULT 5
+#define LIMIT_SECONDS_MIN     0.1
+#define LIMIT_SECONDS_MAX     1e6
 
 #define NS_PER_SECOND 1000000000L
 #define TICK_NS       50000000L
@@ -27,9 +33,23 @@ static struct watchdog {
               .lock = PTHREAD_MUTEX_INITIALIZER,
               .emptied = PTHREAD_COND_INITIALIZER};
 
-void watchdog_limit_set(double seconds)
+bool watchdog_limit_read(void)
 {
+    const char *text = getenv(LIMIT_VARIABLE);
+    char *end = NULL;
+
+    if (text == NULL || text[0] == '\0') {
+        limit_seconds = LIMIT_SECONDS_DEFAULT;
+        return true;
+    }
+    double seconds = strtod(text, &end);
+    if (*end != '\0' || !(seconds >= LIMIT_SECONDS_MIN && seconds <= LIMIT_SECONDS_MAX)) {
+        fprintf(stderr, "tierbench: " LIMIT_VARIABLE " must be a number from %.1f to %.0f\n",
+                LIMIT_SECONDS_MIN, LIMIT_SECONDS_MAX);
+        return false;
+    }
     limit_seconds = seconds;
+    return true;
 }
 
 static bool is_asleep(pid_t id)
@@ -70,7 +90,7 @@ static void look_at(struct watchdog_thread *thread)
     if (seconds - thread->seen_seconds >= limit_seconds) {
         watch_fail(site,
                    "has not returned after %g s of processor time: an endless loop? "
-                   "(" WATCH_LIMIT_VARIABLE " sets the limit)",
+                   "(" LIMIT_VARIABLE " sets the limit)",
                    limit_seconds);
     }
     /* Ticks are counted instead of time, since they too stand still in a stopped process. */

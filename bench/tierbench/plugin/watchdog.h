@@ -5,8 +5,9 @@
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_WATCHDOG_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_WATCHDOG_H
 
-#include "tierbench/plugin/watch.h"
+#include "tierbench/plugin/site.h"
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 /* Belongs to the watchdog from watchdog_add to watchdog_remove. */
@@ -20,8 +21,9 @@ struct watchdog_thread {
     double slept_seconds; /* In that call */
 };
 
-/* Call it before the first watchdog_add. */
-void watchdog_limit_set(double seconds);
+/* Takes the limit from the environment. Call it before the first watchdog_add. False after a
+ * message. */
+bool watchdog_limit_read(void);
 
 /* Watches the calling thread. The first one starts the watchdog. False: it cannot start. */
 bool watchdog_add(struct watchdog_thread *thread, struct watch_calls *calls);

@@ -27,3 +27,8 @@ uint64_t replay_counts_errors(const struct replay_counts *counts)
     }
     return n - counts->absent;
 }
+
+uint64_t replay_counts_answered(const struct replay_counts *counts)
+{
+    return counts->latencies[REPLAY_READ].count + counts->latencies[REPLAY_WRITE].count;
+}

@@ -18,6 +18,9 @@ struct replay_counts {
 
 void replay_counts_add(struct replay_counts *sum, const struct replay_counts *counts);
 
+/* Calls with a good answer. */
+uint64_t replay_counts_answered(const struct replay_counts *counts);
+
 /* Wrong values, missing answers, and unexpected statuses. */
 uint64_t replay_counts_errors(const struct replay_counts *counts);
 

@@ -1,7 +1,9 @@
-/* The results of `tierbench replay` as JSON. A count is the mean of the rounds, rounded up so that
+/* See export.h. A count is the mean of the rounds, rounded up so that
  * no error disappears. Latencies are those of all rounds together. */
+#include "tierbench/replay/export.h"
+
 #include "tierbench/base/results.h"
-#include "tierbench/replay/report.h"
+#include "tierbench/replay/findings.h"
 
 /* Returns NULL if out of memory, like the functions below. */
 static json_t *json_of_count(const struct replay_report *report, uint64_t count)

@@ -8,7 +8,7 @@
 #include "tierbench/base/clock.h"
 #include "tierbench/base/pace.h"
 #include "tierbench/base/text.h"
-#include "tierbench/replay/report.h"
+#include "tierbench/replay/files.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -277,7 +277,7 @@ static int run_replay(const struct replay_options *options, struct source *sourc
         report->options = &done;
         report->interrupted = done.rounds < options->rounds;
         bool good = report->counts.wrong == 0 && report->counts.statuses[200] > 0;
-        result = replay_report(report) == 0 && good ? 0 : 1;
+        result = replay_files_write(report) == 0 && good ? 0 : 1;
     }
     free(report);
     return result;
@@ -293,7 +293,7 @@ int replay_main(int argc, char **argv)
     if (parsed != 0) {
         return parsed > 0 ? 0 : 2;
     }
-    if (replay_report_check(&options) != 0) {
+    if (replay_files_check(&options) != 0) {
         return 1;
     }
     if (source_open(&source, &options.source, error_text, sizeof(error_text)) != 0) {

@@ -1,4 +1,4 @@
-/* The report of `tierbench replay`. */
+/* What all reports of `tierbench replay` are made from. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 
@@ -25,18 +25,6 @@ struct replay_report {
     struct figure_values figures[FIGURES_N];
     struct replay_series series; /* Of the first round */
 };
-
-/* Checks before the replay whether the files in the options can be written. Changes none of them.
- * Returns 0, or -1 after a message on stderr. */
-int replay_report_check(const struct replay_options *options);
-
-/* Writes the reports that the options ask for. Returns 0, or -1 after a message on stderr. */
-int replay_report(const struct replay_report *report);
-
-/* The results as JSON, and two arrays of sentences in them. NULL if out of memory. */
-json_t *replay_report_json(const struct replay_report *report);
-json_t *replay_report_findings(const struct replay_report *report);
-json_t *replay_report_notes(const struct replay_report *report);
 
 #define REPLAY_QUANTILES 4
 extern const double replay_quantiles[REPLAY_QUANTILES];

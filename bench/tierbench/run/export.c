@@ -1,10 +1,11 @@
-/* Reports of `tierbench run` for programs: CSV and JSON. Columns and members have the same names.
+/* See export.h. Columns of CSV and members of JSON have the same names.
  * Durations are in microseconds, sizes in bytes. A figure is the mean of the rounds, but the
  * latencies of a kind of call are those of all rounds together. */
-#include "tierbench/run/report.h"
+#include "tierbench/run/export.h"
 
 #include "tierbench/base/results.h"
 #include "tierbench/run/advice.h"
+#include "tierbench/run/findings.h"
 
 #include <inttypes.h>
 

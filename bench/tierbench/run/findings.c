@@ -1,4 +1,6 @@
-/* The sentences of `tierbench run`: what it found, and how far that holds. */
+/* See findings.h. */
+#include "tierbench/run/findings.h"
+
 #include "tierbench/base/ranking.h"
 #include "tierbench/base/results.h"
 #include "tierbench/base/text.h"

@@ -1,6 +1,7 @@
-/* The chart of `tierbench run`: two panels over time, a curve for each policy. */
+/* See plot.h. */
+#include "tierbench/run/plot.h"
+
 #include "tierbench/base/plot.h"
-#include "tierbench/run/report.h"
 
 #include <math.h>
 

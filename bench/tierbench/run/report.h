@@ -1,10 +1,8 @@
-/* The reports of `tierbench run`. */
+/* What all reports of `tierbench run` are made from. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_REPORT_H
 #define TIERKV_BENCH_TIERBENCH_RUN_REPORT_H
 
 #include "tierbench/run/outcome.h"
-
-#include <stdio.h>
 
 struct run_report {
     const struct run_options *options;
@@ -17,25 +15,6 @@ struct run_report {
     struct run_outcome *const *outcomes; /* One for each policy, with all rounds; at least one */
     size_t n_outcomes;
 };
-
-/* Checks before the run whether the files in the options can be written. Changes none of them.
- * Returns 0, or -1 after a message on stderr. */
-int run_report_check(const struct run_options *options);
-
-/* Writes all reports that the options ask for. Returns 0, or -1 after a message on stderr. */
-int run_report(const struct run_report *report);
-
-/* Writers for output_write(). The context is a struct run_report. */
-int run_report_csv(const void *context, FILE *out);
-int run_report_series(const void *context, FILE *out);
-
-/* The results as JSON, and two arrays of sentences in them. NULL if out of memory. */
-json_t *run_report_json(const struct run_report *report);
-json_t *run_report_findings(const struct run_report *report);
-json_t *run_report_notes(const struct run_report *report);
-
-/* Returns 0, or -1 after a message on stderr. */
-int run_report_plot(const struct run_report *report, const char *path);
 
 /* The names of the RUN_CALLS kinds of calls, and the quantiles in the reports. */
 #define RUN_QUANTILES 4

@@ -12,7 +12,7 @@
 
 #include "tierbench/base/pace.h"
 #include "tierbench/run/engine.h"
-#include "tierbench/run/report.h"
+#include "tierbench/run/files.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -283,7 +283,7 @@ static int run_rounds(struct rounds *rounds, struct run_outcome *outcomes)
                 "\ntierbench: interrupted; reporting on %" PRIu64 " of %" PRIu64 " rounds\n",
                 options.rounds, report.rounds_asked);
     }
-    int error = report.n_outcomes > 0 ? run_report(&report) : -1;
+    int error = report.n_outcomes > 0 ? run_files_write(&report) : -1;
     if (ending != 0) {
         raise(ending);
     }
@@ -328,7 +328,7 @@ int run_main(int argc, char **argv)
     if (parsed != 0) {
         return parsed > 0 ? 0 : 2;
     }
-    if (run_report_check(&options) != 0) {
+    if (run_files_check(&options) != 0) {
         return 1;
     }
     if (source_open(&source, &options.source, error_text, sizeof(error_text)) != 0) {

@@ -1,0 +1,35 @@
+/* See files.h. */
+#include "tierbench/replay/files.h"
+
+#include "tierbench/base/output.h"
+#include "tierbench/page/page.h"
+#include "tierbench/replay/export.h"
+#include "tierbench/replay/table.h"
+
+int replay_files_check(const struct replay_options *options)
+{
+    const char *const paths[] = {options->source.trace, options->output, options->report};
+
+    if (output_check_apart(paths, 1, 3) != 0 || output_check(options->output) != 0) {
+        return -1;
+    }
+    return options->report[0] != '\0' ? page_check(options->report) : 0;
+}
+
+int replay_files_write(const struct replay_report *report)
+{
+    const struct replay_options *options = report->options;
+    json_t *results = replay_report_json(report);
+
+    if (results == NULL) {
+        fputs("tierbench: the report: out of memory\n", stderr);
+        return -1;
+    }
+    int error = options->json ? output_write(options->output, output_json, results)
+                              : output_write(options->output, replay_report_table, report);
+    if (options->report[0] != '\0' && page_write(results, options->report) != 0) {
+        error = -1;
+    }
+    json_decref(results);
+    return error;
+}

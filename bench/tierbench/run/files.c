@@ -1,0 +1,54 @@
+/* See files.h. */
+#include "tierbench/run/files.h"
+
+#include "tierbench/base/output.h"
+#include "tierbench/base/plot.h"
+#include "tierbench/page/page.h"
+#include "tierbench/run/export.h"
+#include "tierbench/run/plot.h"
+#include "tierbench/run/table.h"
+
+int run_files_check(const struct run_options *options)
+{
+    const char *const paths[] = {options->output, options->series, options->plot};
+    const char *const all[] = {options->source.trace, options->output, options->series,
+                               options->plot, options->report};
+
+    if (output_check_apart(all, 1, sizeof(all) / sizeof(all[0])) != 0 ||
+        (options->plot[0] != '\0' && plot_check(options->plot) != 0)) {
+        return -1;
+    }
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        if (output_check(paths[i]) != 0) {
+            return -1;
+        }
+    }
+    return options->report[0] != '\0' ? page_check(options->report) : 0;
+}
+
+int run_files_write(const struct run_report *report)
+{
+    const struct run_options *options = report->options;
+    bool json = options->format_kind == RUN_JSON, page = options->report[0] != '\0';
+    json_t *results = json || page ? run_report_json(report) : NULL;
+
+    if ((json || page) && results == NULL) {
+        fprintf(stderr, "tierbench: the report: %s\n", tiers_strerror(TIERS_NO_MEMORY));
+        return -1;
+    }
+    output_writer *write = options->format_kind == RUN_CSV ? run_report_csv : run_report_table;
+    int error = json ? output_write(options->output, output_json, results)
+                     : output_write(options->output, write, report);
+    if (page && page_write(results, options->report) != 0) {
+        error = -1;
+    }
+    if (options->series[0] != '\0' &&
+        output_write(options->series, run_report_series, report) != 0) {
+        error = -1;
+    }
+    if (options->plot[0] != '\0' && run_report_plot(report, options->plot) != 0) {
+        error = -1;
+    }
+    json_decref(results);
+    return error;
+}
