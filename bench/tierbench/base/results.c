@@ -183,6 +183,21 @@ void results_say(json_t *sentences, const char *format, ...)
     }
 }
 
+void results_tell_interruption(json_t *findings, size_t whole, size_t asked)
+{
+    if (whole < asked) {
+        results_say(findings, "The run was interrupted. These results cover %zu of %zu rounds.",
+                    whole, asked);
+    }
+}
+
+void results_warn_of_interruption(size_t whole, size_t asked)
+{
+    if (whole < asked) { /* A terminal has just shown ^C */
+        fprintf(stderr, "\ntierbench: interrupted; reporting on %zu of %zu rounds\n", whole, asked);
+    }
+}
+
 void results_warn(json_t *sentences)
 {
     for (size_t i = 0; i < json_array_size(sentences); i++) {

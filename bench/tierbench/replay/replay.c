@@ -1,17 +1,17 @@
 /* `tierbench replay`: in each round it writes all keys, warms up and measures. Then it reports. The
  * threads that load end before those that measure begin. The main thread only watches the time.
  *
- * SIGINT and SIGTERM end the process at once during the first round. Later they end only the current
- * round; the finished ones are reported first. */
+ * A signal ends the process at once during the first round. Later it ends only the current round;
+ * the whole ones are reported first. */
 #include "tierbench/replay/replay.h"
 
 #include "tierbench/base/clock.h"
+#include "tierbench/base/ending.h"
 #include "tierbench/base/pace.h"
 #include "tierbench/base/text.h"
 #include "tierbench/replay/files.h"
 
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -19,26 +19,6 @@
 
 #define WATCH_NS      10000000
 #define WATCHES_SHOWN 50 /* The progress is shown after this number of checks */
-
-static atomic_int end_signal; /* 0: none has come */
-
-static void note_signal(int number)
-{
-    atomic_store(&end_signal, number);
-}
-
-/* A signal that was ignored stays so. */
-static void catch_signals(void)
-{
-    static const int numbers[] = {SIGINT, SIGTERM};
-    struct sigaction action = {.sa_handler = note_signal, .sa_flags = SA_RESTART}, before;
-
-    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN) {
-            sigaction(numbers[i], &action, NULL);
-        }
-    }
-}
 
 /* Whether `calls` calls have ended. */
 static bool calls_completed(struct replay *replay, uint64_t calls)
@@ -68,7 +48,7 @@ static void watch_workers(struct replay *replay, const char *doing, uint64_t unt
                    now_ns - answered_ns > replay->silence_ns) {
             replay->silence_ns = now_ns - answered_ns;
         }
-        if (atomic_load(&end_signal) != 0) {
+        if (ending_signal() != 0) {
             atomic_store(&replay->failed, true);
             atomic_store(&replay->phase, REPLAY_STOP);
         }
@@ -113,7 +93,7 @@ static double seconds_since(uint64_t began_ns)
     return (double)(clock_now_ns() - began_ns) / NS_PER_SECOND;
 }
 
-static void load_cluster(struct replay *replay, struct replay_counts *counts, double *seconds)
+static void load_cluster(struct replay *replay, struct replay_counts *counts, double *ret_seconds)
 {
     atomic_store(&replay->phase, REPLAY_LOAD);
     atomic_store(&replay->load, 0);
@@ -122,7 +102,7 @@ static void load_cluster(struct replay *replay, struct replay_counts *counts, do
 
     watch_workers(replay, "loading", UINT64_MAX, replay->source->keys);
     join_workers(replay, workers, counts);
-    *seconds += seconds_since(began_ns);
+    *ret_seconds = seconds_since(began_ns);
 }
 
 static void measure_cluster(struct replay *replay, struct replay_counts *counts,
@@ -202,14 +182,14 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
     const struct replay_options *options = replay->options;
     struct replay_counts counts = {0};
     struct replay_hits before, after;
-    double seconds = 0;
+    double seconds = 0, load_seconds = 0;
 
     replay->seed = options->source.seed + round;
     if (!report->same_requests &&
         source_begin_round(replay->source, &options->source, round) != 0) {
         atomic_store(&replay->failed, true);
     } else if (options->load != 0) {
-        load_cluster(replay, &counts, &report->load_seconds);
+        load_cluster(replay, &counts, &load_seconds);
     }
     if (atomic_load(&replay->failed)) {
         return;
@@ -232,6 +212,7 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
     report->sent_most = sent > report->sent_most ? sent : report->sent_most;
     report->silence_seconds = (double)replay->silence_ns / NS_PER_SECOND;
     report->nodes_counted = n_nodes;
+    report->load_seconds += load_seconds;
     add_calls(report, &counts, seconds);
     bool same_nodes = replay_metrics_ask(options, &after) == n_nodes && n_nodes > 0;
     add_hits(report, &before, &after, same_nodes);
@@ -268,12 +249,12 @@ static int run_replay(const struct replay_options *options, struct source *sourc
             fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", done.rounds + 1, options->rounds);
         }
         if (done.rounds == 1) {
-            catch_signals();
+            ending_defer();
         }
         run_round(&replay, done.rounds, report);
         done.rounds += !atomic_load(&replay.failed);
     }
-    if (!atomic_load(&replay.failed) || atomic_load(&end_signal) != 0) {
+    if (!atomic_load(&replay.failed) || ending_signal() != 0) {
         report->options = &done;
         report->interrupted = done.rounds < options->rounds;
         bool good = report->counts.wrong == 0 && report->counts.statuses[200] > 0;
@@ -302,9 +283,6 @@ int replay_main(int argc, char **argv)
     }
     int result = pace_check(options.speed, source.timed) == 0 ? run_replay(&options, &source) : 2;
     source_close(&source);
-    if (atomic_load(&end_signal) != 0) {
-        signal(atomic_load(&end_signal), SIG_DFL);
-        raise(atomic_load(&end_signal));
-    }
+    ending_raise();
     return result;
 }

@@ -7,7 +7,6 @@
 #include "tierbench/run/advice.h"
 
 #include <assert.h>
-#include <inttypes.h>
 
 #define LATE_SECONDS_TOLD 0.1
 
@@ -18,12 +17,7 @@ static void tell_extent(json_t *findings, const struct run_report *report)
 {
     uint64_t least = UINT64_MAX, most = 0;
 
-    if (report->options->rounds < report->rounds_asked) {
-        results_say(findings,
-                    "The run was interrupted. These results cover %" PRIu64 " of %" PRIu64
-                    " rounds.",
-                    report->options->rounds, report->rounds_asked);
-    }
+    results_tell_interruption(findings, report->options->rounds, report->rounds_asked);
     for (size_t i = 0; i < report->n_outcomes; i++) {
         const struct run_outcome *outcome = report->outcomes[i];
         size_t with_reads = outcome->figures[FIGURE_share_hot].n;

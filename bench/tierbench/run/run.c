@@ -11,6 +11,7 @@
 #include "tierbench/run/run.h"
 
 #include "tierbench/base/pace.h"
+#include "tierbench/base/results.h"
 #include "tierbench/run/engine.h"
 #include "tierbench/run/files.h"
 
@@ -278,10 +279,8 @@ static int run_rounds(struct rounds *rounds, struct run_outcome *outcomes)
             complete[report.n_outcomes++] = &outcomes[i];
         }
     }
-    if (report.n_outcomes > 0 && options.rounds < report.rounds_asked) {
-        fprintf(stderr,
-                "\ntierbench: interrupted; reporting on %" PRIu64 " of %" PRIu64 " rounds\n",
-                options.rounds, report.rounds_asked);
+    if (report.n_outcomes > 0) {
+        results_warn_of_interruption(options.rounds, report.rounds_asked);
     }
     int error = report.n_outcomes > 0 ? run_files_write(&report) : -1;
     if (ending != 0) {

@@ -19,7 +19,7 @@ static void write_row(const struct study *study, size_t c, size_t p, FILE *out)
             study->capacities[c].share, study_mean(study, cell->sum.accesses),
             study_mean(study, cell->sum.misses), objects.mean, study_mean(study, cell->sum.bytes),
             study_mean(study, cell->sum.missed_bytes), bytes.mean);
-    if (study->options->rounds > 1) {
+    if (study->rounds > 1) {
         fprintf(out, ",%.6f,%.6f,%.6f,%.6f", objects.low, objects.high, bytes.low, bytes.high);
     }
     fputc('\n', out);
@@ -32,7 +32,7 @@ int simulate_csv(const void *context, FILE *out)
     fputs("policy,unit,capacity,share,accesses,misses,miss_ratio,bytes,missed_bytes,"
           "byte_miss_ratio",
           out);
-    if (study->options->rounds > 1) {
+    if (study->rounds > 1) {
         fputs(",miss_ratio_low,miss_ratio_high,byte_miss_ratio_low,byte_miss_ratio_high", out);
     }
     fputc('\n', out);
@@ -70,7 +70,7 @@ static json_t *json_of_parts(const struct study *study, const struct study_cell 
 static json_t *json_of_cell(const struct study *study, size_t c, size_t p)
 {
     const struct study_cell *cell = study_cell(study, c, p);
-    size_t rounds = study->options->rounds;
+    size_t rounds = study->rounds;
 
     /* clang-format off */
     return json_pack("{s:s, s:I, s:f, s:I, s:I, s:f, s:I, s:I, s:f, s:I, s:{s:o, s:o}, s:o}",
@@ -147,7 +147,7 @@ json_t *simulate_json(const struct study *study)
 {
     const struct simulate_options *options = study->options;
     const struct trace *trace = &study->trace;
-    bool timed = parts_are_timed(study), seeded = options->trace == NULL || options->rounds > 1;
+    bool timed = parts_are_timed(study), seeded = options->trace == NULL || study->rounds > 1;
     json_t *findings = simulate_findings(study), *warnings = simulate_warnings(study);
 
     (void)json_array_extend(findings, warnings); /* Without memory, the next call fails too */
@@ -175,6 +175,6 @@ json_t *simulate_json(const struct study *study)
         "ignored", ignored_text(study),
         "findings", findings,
         "notes", simulate_notes(study),
-        "about", results_about("simulate", study->seeds, seeded ? options->rounds : 0));
+        "about", results_about("simulate", study->seeds, seeded ? study->rounds : 0));
     /* clang-format on */
 }

@@ -64,7 +64,7 @@ static void capacity_text(const struct study *study, size_t c, char text[CAPACIT
 
 static bool judged_by_rounds(const struct study *study)
 {
-    return study->options->trace == NULL && study->options->rounds > 1;
+    return study->options->trace == NULL && study->rounds > 1;
 }
 
 static size_t ratios_by_part(const struct study_cell *cell, double ratios[SIMULATION_PARTS_MAX])
@@ -85,7 +85,7 @@ static enum verdict judge_lead(const struct study *study, const struct study_cel
                                const struct study_cell *other)
 {
     double a[SIMULATION_PARTS_MAX], b[SIMULATION_PARTS_MAX];
-    size_t rounds = study->options->rounds, n = ratios_by_part(best, a);
+    size_t rounds = study->rounds, n = ratios_by_part(best, a);
     struct interval difference;
     enum verdict by_rounds =
         statistics_compare(best->miss_ratios[STUDY_BY_OBJECTS], rounds,
@@ -250,6 +250,7 @@ json_t *simulate_findings(const struct study *study)
 {
     json_t *findings = json_array();
 
+    results_tell_interruption(findings, study->rounds, study->options->rounds);
     if (study->options->n_policies > 1 && study->n_capacities > 1) {
         tell_overall(study, findings);
     }
@@ -270,16 +271,16 @@ static void tell_method(const struct study *study, json_t *notes)
         results_say(notes,
                     "Each of the %zu rounds has a trace with another seed. Intervals are 95 %%. A "
                     "lead is noise if the interval of its difference contains zero.",
-                    options->rounds);
+                    study->rounds);
         return;
     }
     if (options->trace == NULL) {
         results_say(notes, "The figures are exact for one seed. --rounds 5 gives intervals.");
-    } else if (options->rounds > 1) {
+    } else if (study->rounds > 1) {
         results_say(notes,
                     "The %zu rounds replay the same requests with other hashes of the keys. Only "
                     "policies that count by hash vary. Intervals are 95 %%.",
-                    options->rounds);
+                    study->rounds);
     } else if (study->trace.traits.sample_share == 1) {
         results_say(notes, "The figures are exact for this trace.");
     }

@@ -34,13 +34,13 @@ static void write_block(const struct study *study, FILE *out, const char *title,
             fprintf(out, " %*.6f", column_width(study, p),
                     study_miss_ratio(study, study_cell(study, c, p), ratio).mean);
         }
-        if (options->rounds == 1) {
+        if (study->rounds == 1) {
             continue;
         }
         fprintf(out, "\n%22s", "+/-");
         for (size_t p = 0; p < options->n_policies; p++) {
             struct interval interval =
-                statistics_interval(study_cell(study, c, p)->miss_ratios[ratio], options->rounds);
+                statistics_interval(study_cell(study, c, p)->miss_ratios[ratio], study->rounds);
             fprintf(out, " %*.6f", column_width(study, p), interval.high - interval.mean);
         }
     }

@@ -1,6 +1,8 @@
-/* `tierbench simulate`: checks the files for its reports, runs the study, and writes them. */
+/* `tierbench simulate`: checks the files for its reports, runs the study, and writes them. A
+ * signal ends it at once during the first round, and later after the reports on the whole rounds. */
 #include "tierbench/simulate/simulate.h"
 
+#include "tierbench/base/ending.h"
 #include "tierbench/base/output.h"
 #include "tierbench/base/plot.h"
 #include "tierbench/base/results.h"
@@ -58,9 +60,11 @@ int simulate_main(int argc, char **argv)
     }
     int error = study_run(&study, &options);
     if (error == 0) {
+        results_warn_of_interruption(study.rounds, options.rounds);
         results_warn(simulate_warnings(&study));
         error = write_reports(&study);
     }
     study_close(&study);
+    ending_raise();
     return error == 0 ? 0 : 1;
 }

@@ -144,6 +144,9 @@ static int replay_part(struct cache *cache, uint64_t from, uint64_t to)
                        (cache->entries.expire ? 1u << TRACE_TIMES | 1u << TRACE_TTLS : 0);
 
     while (from < to) {
+        if (settings->cancelled != NULL && settings->cancelled() != 0) {
+            return -ECANCELED;
+        }
         struct trace_view view;
         int error = trace_view(settings->trace, from, to, columns, &cache->block, &view);
         if (error != 0) {

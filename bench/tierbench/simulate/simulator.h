@@ -28,6 +28,7 @@ struct simulation {
     bool ignores_ttls;
     uint64_t hash_seed;              /* Other than 0: the policy sees other hashes of the keys */
     _Atomic uint64_t *requests_done; /* Updated from time to time, for a progress bar; or NULL */
+    int (*cancelled)(void);          /* Asked from time to time; or NULL */
 };
 
 struct simulation_result {
@@ -48,7 +49,7 @@ struct simulation_result {
 size_t simulation_parts(const struct trace *trace, uint64_t warmup);
 uint64_t simulation_part_end(const struct trace *trace, uint64_t warmup, size_t i);
 
-/* Returns 0 or a negative errno, for trace_explain(). */
+/* Returns 0, -ECANCELED, or another negative errno for trace_explain(). */
 int simulation_run(const struct simulation *simulation, struct simulation_result *ret_result);
 
 #endif

@@ -2,6 +2,7 @@
  * replays the file with other hashes. The caller's thread starts the others. */
 #include "tierbench/simulate/study.h"
 
+#include "tierbench/base/ending.h"
 #include "tierbench/base/text.h"
 #include "tierbench/simulate/jobs.h"
 #include "tierbench/trace/builder.h"
@@ -136,6 +137,7 @@ static int tell_error(const struct study *study, int error)
     return -1;
 }
 
+/* Returns 0, -ECANCELED after a signal, or -1 after a message. */
 static int simulate_round(struct study *study, size_t round, const struct trace *trace)
 {
     const struct simulate_options *options = study->options;
@@ -156,6 +158,7 @@ static int simulate_round(struct study *study, size_t round, const struct trace 
             .ignores_deletes = (study->ignores & SIMULATE_DELETES) != 0,
             .ignores_ttls = (study->ignores & SIMULATE_TTL) != 0,
             .hash_seed = options->trace != NULL ? round : 0,
+            .cancelled = ending_signal,
         };
     }
     int error = simulate_jobs_run(jobs, n, options->threads);
@@ -163,7 +166,7 @@ static int simulate_round(struct study *study, size_t round, const struct trace 
         add_result(&study->cells[i], round, &jobs[i].result);
     }
     free(jobs);
-    return error == 0 ? 0 : tell_error(study, error);
+    return error == 0 || error == -ECANCELED ? error : tell_error(study, error);
 }
 
 static int run_round(struct study *study, size_t round)
@@ -198,10 +201,13 @@ int study_run(struct study *study, const struct simulate_options *options)
     }
     study->cells = calloc(study->n_capacities * options->n_policies, sizeof(*study->cells));
     int error = study->cells != NULL ? 0 : tell_error(study, -ENOMEM);
-    for (size_t round = 0; round < options->rounds && error == 0; round++) {
-        error = run_round(study, round);
+    while (study->rounds < options->rounds && error == 0 && ending_signal() == 0) {
+        error = run_round(study, study->rounds);
+        if (error == 0 && ++study->rounds == 1) {
+            ending_defer();
+        }
     }
-    return error;
+    return error == -ECANCELED ? 0 : error;
 }
 
 void study_close(struct study *study)
@@ -218,13 +224,12 @@ const struct study_cell *study_cell(const struct study *study, size_t capacity, 
 struct interval study_miss_ratio(const struct study *study, const struct study_cell *cell,
                                  enum study_ratio ratio)
 {
-    struct interval interval =
-        statistics_interval(cell->miss_ratios[ratio], study->options->rounds);
+    struct interval interval = statistics_interval(cell->miss_ratios[ratio], study->rounds);
 
     return (struct interval){interval.mean, fmax(interval.low, 0), fmin(interval.high, 1)};
 }
 
 uint64_t study_mean(const struct study *study, uint64_t sum)
 {
-    return (sum + study->options->rounds / 2) / study->options->rounds;
+    return (sum + study->rounds / 2) / study->rounds;
 }

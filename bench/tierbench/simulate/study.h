@@ -27,6 +27,7 @@ struct study {
     struct trace trace; /* Of the first round */
     unsigned ignores;   /* SIMULATE_DELETES and so on */
     uint64_t warmup;    /* Requests */
+    size_t rounds;      /* Whole ones: fewer than in `options` if a signal came */
     size_t n_parts;
     uint64_t seeds[STATISTICS_ROUNDS_MAX];
     struct study_capacity capacities[SIMULATE_CAPACITIES_MAX];
@@ -35,6 +36,7 @@ struct study {
 };
 
 /* Loads the trace and runs the simulations. Names and skips capacities below one object or byte.
+ * After the first round it defers signals, and stops at one: call ending_raise() after the reports.
  * Returns 0, or -1 after a message on stderr. Close the study in any case. */
 int study_run(struct study *study, const struct simulate_options *options);
 void study_close(struct study *study);

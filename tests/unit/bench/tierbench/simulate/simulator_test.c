@@ -13,6 +13,7 @@
 #include "tierbench/trace/builder.h"
 #include "tierbench/trace/generate.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -275,11 +276,38 @@ static void recorded_traces_give_the_misses_of_the_reference(void **state)
     assert_int_equal(failed, 0);
 }
 
+static int asked;
+
+static int cancelled_at_the_third_time(void)
+{
+    return ++asked >= 3;
+}
+
+static void a_simulation_stops_in_the_middle_when_it_is_cancelled(void **state)
+{
+    struct trace trace;
+    _Atomic uint64_t done = 0;
+    struct simulation simulation = {.trace = &trace,
+                                    .policy = policy_find("lru"),
+                                    .capacity = 10,
+                                    .requests_done = &done,
+                                    .cancelled = cancelled_at_the_third_time};
+    struct simulation_result result;
+
+    assert_int_equal(trace_generate("zipf:keys=100,requests=20000", 0, &options, &trace, error_text,
+                                    sizeof(error_text)),
+                     0);
+    assert_int_equal(simulation_run(&simulation, &result), -ECANCELED);
+    assert_in_range(done, 1, 10000);
+    trace_close(&trace);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(generated_traces_give_the_misses_of_the_reference),
         cmocka_unit_test(recorded_traces_give_the_misses_of_the_reference),
+        cmocka_unit_test(a_simulation_stops_in_the_middle_when_it_is_cancelled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
