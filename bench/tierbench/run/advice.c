@@ -8,11 +8,9 @@
 #include <math.h>
 #include <string.h>
 
+#define GB_BYTES         1e9
 #define FACTOR_TOLERATED 1.25  /* Between the model and the run */
 #define SHARE_TOLERATED  0.002 /* Of cold reads, in addition */
-
-#define SEGMENT_BYTES (256.0 * 1048576) /* The engine's default for cold_segment_bytes */
-#define SEGMENTS_TOLD 100               /* On a larger disk one more does not matter */
 
 /* With a plain blank before the unit, for terminals. */
 static struct number size_text(double bytes)
@@ -171,11 +169,13 @@ void run_advice_tell(json_t *findings, const struct run_report *report)
     tell_answer(findings, report->options, chosen->rounds[0], &best);
     run_advice_doubts(findings, chosen, &best);
     tell_range(findings, chosen, &best);
-    if (best.cheapest.cold_bytes > 0 && best.cheapest.cold_bytes < SEGMENTS_TOLD * SEGMENT_BYTES) {
-        results_say(findings,
-                    "Allow %s more of disk: the newest cold segment keeps its dead records until "
-                    "it is full.",
-                    size_text(SEGMENT_BYTES).text);
+    if (best.cheapest.cold_bytes > 0) {
+        results_say(
+            findings,
+            "The disk includes %s for the newest segment, which keeps its dead records until it is "
+            "full. This adds %s a month to each split with a disk.",
+            size_text(RUN_SEGMENT_BYTES).text,
+            cost_text(RUN_SEGMENT_BYTES / GB_BYTES * report->options->prices_each.hdd).text);
     }
     tell_costs(findings, chosen, &best);
 }

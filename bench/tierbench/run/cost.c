@@ -2,7 +2,7 @@
  * warm tier comes from the keys with the most reads per byte. The curve of the hot tier comes from
  * simulations of the policy with several capacities.
  *
- * The first half of the sample fills the tiers, and only the second half counts. The sample cannot
+ * The first half of the sample fills the tiers, and only the reads of the second half count. The sample cannot
  * fill a tier that is larger than its keys, so that a curve goes straight to its end from there. */
 #include "tierbench/run/cost.h"
 
@@ -111,7 +111,8 @@ static int hot_curve(const struct trace *trace, const char *policy, double memor
         struct simulation simulation = {.trace = trace,
                                         .policy = named != NULL ? named : &policy_auto,
                                         .capacity = 1 + (uint64_t)capacity,
-                                        .by_bytes = true};
+                                        .by_bytes = true,
+                                        .counts_only_reads = true};
         struct simulation_result result;
         if (simulation_run(&simulation, &result) != 0) {
             return TIERS_NO_MEMORY;
@@ -124,7 +125,7 @@ static int hot_curve(const struct trace *trace, const char *policy, double memor
 }
 
 struct popularity {
-    uint32_t counts[2]; /* In each half of the sample */
+    uint32_t counts[2]; /* Of reads, in each half of the sample */
     uint32_t bytes;
 };
 
@@ -140,7 +141,7 @@ static int by_density(const void *a, const void *b)
 static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve)
 {
     struct popularity *keys = calloc(trace->n_keys_all, sizeof(*keys));
-    uint64_t half = trace->n_requests / 2, count = 0, bytes = 0;
+    uint64_t half = trace->n_requests / 2, reads = 0, count = 0, bytes = 0;
     size_t next = 1;
 
     if (keys == NULL) {
@@ -148,9 +149,12 @@ static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve
     }
     for (uint64_t i = 0; i < trace->n_requests; i++) {
         uint32_t number = 0, size = 0; /* A sample lies in memory, so that reads cannot fail */
+        char op = 0;
+        (void)trace_get(trace, TRACE_OPS, i, 1, &op);
         (void)trace_get(trace, TRACE_NUMBERS, i, 1, &number);
         (void)trace_get(trace, TRACE_SIZES, i, 1, &size);
-        keys[number].counts[i >= half]++;
+        keys[number].counts[i >= half] += op == 'r';
+        reads += i >= half && op == 'r';
         keys[number].bytes = size - WORKLOAD_KEY_BYTES - (uint32_t)MEMORY_OVERHEAD_BYTES;
     }
     qsort(keys, trace->n_keys_all, sizeof(*keys), by_density);
@@ -159,7 +163,7 @@ static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve
         bytes += keys[i].bytes;
         if (i + 1 == next || i + 1 == trace->n_keys_all || keys[i + 1].counts[0] == 0) {
             curve->points[curve->n++] = (struct tiers_cost_point){
-                (double)bytes, (double)count / (double)(trace->n_requests - half)};
+                (double)bytes, reads > 0 ? (double)count / (double)reads : 0};
             next *= 2;
         }
     }

@@ -92,11 +92,11 @@ static void note_splits(const struct run_report *report, json_t *notes)
             continue;
         }
         if (!explained) {
-            results_say(notes, "The splits come from a model: a simulated hot tier, a warm tier "
-                               "that chooses its values as well as in this run, and the measured "
-                               "latency of each tier. The SSD includes the index and LMDB's pages. "
-                               "Half of the disk is room for dead records; the segment that is "
-                               "being written may hold more of them.");
+            results_say(notes,
+                        "The splits come from a model: a simulated hot tier, a warm tier with "
+                        "popular values, and the measured latency of each tier. Neither tier does "
+                        "better than in this run. The SSD includes the index and LMDB's pages. The "
+                        "disk includes keys, headers, dead records and the newest segment.");
             explained = true;
         }
         if (splits.caveat != NULL) {

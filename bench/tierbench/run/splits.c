@@ -1,6 +1,7 @@
-/* See splits.h. tiers_cost() knows only bytes of values, and a warm tier with the most popular
- * ones. The run corrects both: it tells how much SSD a value takes, and how near the engine came to
- * that choice of values.
+/* See splits.h. tiers_cost() knows only bytes of values, a simulated hot tier, and a warm tier with
+ * the most popular values. The run corrects all three: it tells how much SSD a value takes, how much
+ * memory the engine needs for the hits of the simulation, and how near it came to that choice of
+ * values.
  *
  * The model needs a latency for each tier, and each at least that of the tier above. A short run
  * may lack one or measure them out of order. No assumption then makes a tier faster than it was. */
@@ -11,14 +12,22 @@
 #define COST_STEP_MIN  1e-6 /* A split that is dearer by less than this share is the same one */
 #define WARM_BYTES_MIN 1048576.0
 #define WARM_FILL      (15.0 / 16) /* Demotion empties the warm tier down to this share */
-#define DISK_PER_BYTE  2           /* Compaction waits until half of a segment is dead */
+#define DISK_PER_LIVE  2           /* Compaction waits until half of a segment is dead */
+
+/* What a cold record has beside its value: a header, the key, and padding. */
+#define RECORD_EXTRA_BYTES (72 + WORKLOAD_KEY_BYTES + 7)
+
+/* The hot tier's shards, dirty records and rules of admission cost memory. A greater loss than this
+ * has another cause, such as a short warm-up. */
+#define MEMORY_FACTOR_MAX 2.5
+#define BISECTIONS        20
 
 /* SSD for each byte of a value. LMDB gives a value of half a page a whole one. */
 #define SSD_PER_BYTE_MAX 2.1
 
 struct model {
     struct tiers_cost_input input; /* Its prices are for bytes of values */
-    double ssd_per_byte;
+    double ssd_per_byte, disk_per_byte;
     double sorted; /* The warm tier's values: 1 if the most popular ones, 0 if chosen by chance */
     double scale;  /* From a sample to all keys */
     bool cold;     /* The cold tier answered reads. If not, the model's one is more of the SSD */
@@ -73,10 +82,11 @@ static double warm_value_bytes(double data_bytes, const struct tiers_stats *stat
     return fmax(data_bytes - cold_mean * (double)stats->cold_keys, 0);
 }
 
-static void set_space(struct model *model, const struct tiers_cost_tiers *prices, double used_bytes,
-                      double value_bytes)
+static void set_space(struct model *model, const struct tiers_cost_tiers *prices,
+                      const struct tiers_stats *stats, double value_bytes)
 {
     struct tiers_cost_input *input = &model->input;
+    double used_bytes = (double)stats->warm_used_bytes;
     double per_byte =
         value_bytes > 0 ? (used_bytes - input->index_bytes) / value_bytes : SSD_PER_BYTE_MAX;
 
@@ -84,9 +94,11 @@ static void set_space(struct model *model, const struct tiers_cost_tiers *prices
     /* What the values do not explain belongs to the index. */
     input->index_bytes = fmax(input->index_bytes, used_bytes - per_byte * value_bytes) / per_byte;
     model->ssd_per_byte = per_byte / WARM_FILL;
+    model->disk_per_byte = DISK_PER_LIVE * (1 + RECORD_EXTRA_BYTES * (double)stats->warm_keys /
+                                                    fmax(input->data_bytes, 1));
     input->prices.memory = prices->memory;
     input->prices.ssd = prices->ssd * model->ssd_per_byte;
-    input->prices.hdd = model->cold ? prices->hdd * DISK_PER_BYTE : input->prices.ssd;
+    input->prices.hdd = model->cold ? prices->hdd * model->disk_per_byte : input->prices.ssd;
 }
 
 /* Values that were chosen by chance answer their part of the reads that memory leaves. */
@@ -118,6 +130,33 @@ static double share_of(const struct latency *latencies, enum tiers_tier tier)
                     latencies[TIERS_TIER_COLD].count);
 }
 
+static struct tiers_cost_input with_memory_factor(struct tiers_cost_input input, double factor)
+{
+    for (size_t i = 0; i < input.hot_curve.n; i++) {
+        input.hot_curve.points[i].bytes *= factor;
+    }
+    return input;
+}
+
+/* Stretches the hot curve until it promises no more hits for this memory than the run had. The
+ * factor of memory is nearly the same for all sizes; that of the misses is not. */
+static void fit_memory(struct model *model, double hot_bytes, double share_hot)
+{
+    double low = 1, high = MEMORY_FACTOR_MAX;
+
+    for (int i = 0; i < BISECTIONS; i++) {
+        double factor = (low + high) / 2;
+        struct tiers_cost_input input = with_memory_factor(model->input, factor);
+        struct tiers_cost_split split;
+        if (tiers_cost_of(&input, hot_bytes, 0, &split) == 0 && split.share_hot > share_hot) {
+            low = factor;
+        } else {
+            high = factor;
+        }
+    }
+    model->input = with_memory_factor(model->input, low);
+}
+
 /* Fits the model of the first round to some latencies, and to the tiers at the end of a round.
  * Returns false with model->unknown. */
 static bool fit(struct model *model, const struct run_options *options,
@@ -134,7 +173,8 @@ static bool fit(struct model *model, const struct run_options *options,
     double value_bytes = warm_value_bytes(model->input.data_bytes, stats);
     struct tiers_cost_split best, predicted = {0};
 
-    set_space(model, &options->prices_each, (double)stats->warm_used_bytes, value_bytes);
+    set_space(model, &options->prices_each, stats, value_bytes);
+    fit_memory(model, hot_bytes, share_of(latencies, TIERS_TIER_HOT));
     if (!first->modelled || tiers_cost_of(&model->input, hot_bytes, value_bytes, &best) != 0) {
         model->unknown = "The load could not be simulated with other sizes of memory.";
         return false;
@@ -161,7 +201,12 @@ static struct tiers_cost_split to_provide(const struct model *model, struct tier
     double warm_bytes = (split.warm_bytes + model->input.index_bytes) * model->ssd_per_byte;
     split.hot_bytes *= model->scale;
     split.warm_bytes = fmax(warm_bytes, WARM_BYTES_MIN) * model->scale;
-    split.cold_bytes *= DISK_PER_BYTE * model->scale;
+    if (split.cold_bytes >= 1) {
+        split.cold_bytes =
+            split.cold_bytes * model->disk_per_byte * model->scale + RUN_SEGMENT_BYTES;
+    } else {
+        split.cold_bytes = 0;
+    }
     split.cost *= model->scale;
     return split;
 }

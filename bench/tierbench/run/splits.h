@@ -2,14 +2,19 @@
  * from a model of the load that is fitted to what a run measured. No I/O.
  *
  * Sizes are those to provide: warm_bytes is a value for --warm-bytes, and cold_bytes has room for
- * dead records. Sizes and costs are for all keys, also if the trace is a sample. They leave out the
- * engine's fixed memory. */
+ * dead records and for the newest segment. Sizes and costs are for all keys, also if the trace is a
+ * sample. Costs leave out what does not grow with the data: that segment, and the engine's fixed
+ * memory. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_SPLITS_H
 #define TIERKV_BENCH_TIERBENCH_RUN_SPLITS_H
 
 #include "tierbench/run/outcome.h"
 
 #define RUN_FRONTIER_MAX 33
+
+/* The engine's default for cold_segment_bytes. The newest segment keeps its dead records until it
+ * is full, however few values are cold. */
+#define RUN_SEGMENT_BYTES (256.0 * 1048576)
 
 struct run_splits {
     const char *unknown; /* A sentence that says why the rest has no meaning; or NULL */

@@ -117,7 +117,12 @@ static int replay_view(struct cache *cache, const struct trace_view *view)
         }
         uint32_t number = entries_find(&cache->entries, view->hashes[i]);
         if (view->ops[i] != 'd') {
+            uint64_t misses = cache->result.misses;
             error = replay_access(cache, view, i, number);
+            if (cache->settings.counts_only_reads && view->ops[i] == 'w') {
+                cache->result.accesses--;
+                cache->result.misses = misses;
+            }
         } else if (number != ENTRIES_NONE && !cache->settings.ignores_deletes) {
             remove_entry(cache, entries_node(&cache->entries, number), false);
         }

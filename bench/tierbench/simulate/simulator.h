@@ -26,7 +26,8 @@ struct simulation {
     uint64_t warmup_requests; /* They fill the cache and are not counted; fewer than all */
     bool ignores_deletes;
     bool ignores_ttls;
-    uint64_t hash_seed;              /* Other than 0: the policy sees other hashes of the keys */
+    bool counts_only_reads; /* Writes change the cache, but are neither accesses nor misses */
+    uint64_t hash_seed;     /* Other than 0: the policy sees other hashes of the keys */
     _Atomic uint64_t *requests_done; /* Updated from time to time, for a progress bar; or NULL */
     int (*cancelled)(void);          /* Asked from time to time; or NULL */
 };

@@ -185,7 +185,8 @@ static void draw(struct page *page, struct lines *chart, const json_t *const *po
         "frontier no other split is "
         "both cheaper and faster. Only this run is measured; the other "
         "points are estimates. The costs are those of the tiers. Unlike the cost in the "
-        "other figures and tables, they leave out the engine's fixed memory.");
+        "other figures and tables, they leave out the engine's fixed memory. The disk of an "
+        "estimate includes the newest segment, but its cost does not.");
     if (n == 1) {
         lines_draw(page, chart, false);
         spell_out(page, splits_of(policies[0]));

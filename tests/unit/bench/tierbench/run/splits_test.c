@@ -14,6 +14,7 @@ struct trial {
     double target_us;
     double sample_share;
     uint64_t warm_used_bytes;
+    uint64_t keys;
     uint64_t second_cold_us; /* If not 0, a second round has this latency */
 };
 
@@ -21,7 +22,8 @@ static const struct trial settled = {.latencies_us = {1, 20, 5000},
                                      .reads = {800, 150, 50},
                                      .target_us = 100,
                                      .sample_share = 1,
-                                     .warm_used_bytes = 200000000};
+                                     .warm_used_bytes = 200000000,
+                                     .keys = 100};
 
 static char told[4096]; /* The findings of the last trial, as JSON */
 
@@ -32,8 +34,8 @@ static void add_round(struct run_outcome *outcome, const struct trial *trial)
     result->complete = result->modelled = true;
     result->seconds = 1;
     result->sample_share = trial->sample_share;
-    result->after.warm_keys = 100;
-    result->after.cold_keys = 80;
+    result->after.warm_keys = trial->keys;
+    result->after.cold_keys = trial->keys / 5 * 4;
     result->after.warm_used_bytes = trial->warm_used_bytes;
     result->model =
         (struct tiers_cost_input){.memory_bytes = 1e9,
@@ -150,9 +152,11 @@ static void the_ssd_has_room_for_pages_and_the_disk_for_dead_records(void **stat
 
     trial.warm_used_bytes *= 2;
     struct tiers_cost_split split = splits_after(trial).cheapest;
-    assert_told("Allow 256 MiB more of disk");
+    assert_told("The disk includes 256 MiB for the newest segment");
+    assert_told("This adds 0.00537 a month");
+    split.cold_bytes -= RUN_SEGMENT_BYTES;
     assert_true(split.warm_bytes > 1e8 && split.cold_bytes > 1e8);
-    assert_float_equal((split.warm_bytes * 15 / 16 / 2 + split.cold_bytes / 2) / 1e9, 1, 1e-6);
+    assert_float_equal((split.warm_bytes * 15 / 16 / 2 + split.cold_bytes / 2) / 1e9, 1, 1e-4);
     assert_float_equal(
         split.cost, (4 * split.hot_bytes + 0.1 * split.warm_bytes + 0.02 * split.cold_bytes) / 1e9,
         1e-6);
@@ -209,6 +213,39 @@ static void rounds_give_the_range_of_the_split(void **state)
     assert_told("adds 0.250 to these and to each split. Only the measured cost of 0.750");
 }
 
+/* Values of 100 bytes have records of 192. */
+static void the_disk_has_room_for_the_keys_and_headers_of_small_values(void **state)
+{
+    struct trial trial = settled;
+
+    trial.keys = 10000000;
+    trial.target_us = 5000;
+    struct tiers_cost_split split = splits_after(trial).cheapest;
+    assert_in_range(split.cold_bytes - RUN_SEGMENT_BYTES, 2 * 192 * trial.keys,
+                    2 * 200 * trial.keys);
+    trial.sample_share = 0.5;
+    assert_float_equal((2 * split.cold_bytes - splits_after(trial).cheapest.cold_bytes) /
+                           RUN_SEGMENT_BYTES,
+                       1, 1e-6);
+}
+
+/* The simulation has 70 % of hits with 70 MB. This run needed 100 MB for them. */
+static void a_hot_tier_that_hits_less_than_its_simulation_needs_more_memory(void **state)
+{
+    struct trial trial = {.latencies_us = {1, 101, 0},
+                          .reads = {700, 300},
+                          .target_us = 21,
+                          .sample_share = 1,
+                          .warm_used_bytes = 1000000000,
+                          .keys = 100};
+    struct run_splits splits = splits_after(trial);
+
+    assert_float_equal(splits.predicted_us, splits.measured.latency_us, 0.01);
+    assert_float_equal(splits.cheapest.hot_bytes / 1e8, 100.0 / 70, 0.001);
+    trial.reads[TIERS_TIER_HOT] = 7000; /* More hits than simulated are not promised */
+    assert_float_equal(splits_after(trial).cheapest.hot_bytes / 1e8, 1, 0.001);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +258,8 @@ int main(void)
         cmocka_unit_test(a_warm_tier_that_has_not_settled_needs_more_ssd_and_is_told),
         cmocka_unit_test(the_advice_on_a_sample_is_for_all_keys_but_its_check_is_not),
         cmocka_unit_test(rounds_give_the_range_of_the_split),
+        cmocka_unit_test(the_disk_has_room_for_the_keys_and_headers_of_small_values),
+        cmocka_unit_test(a_hot_tier_that_hits_less_than_its_simulation_needs_more_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
