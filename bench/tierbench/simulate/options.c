@@ -36,13 +36,13 @@ static void print_help(void)
          "                     numbers of objects (5000) or bytes (64MiB).\n"
          "                     [" CAPACITIES_DEFAULT "]\n"
          "  --by UNIT          What the cache size counts: objects or bytes.\n"
-         "                     [bytes if a size has a unit, else objects]\n"
+         "                     [bytes if all sizes have a unit, else objects]\n"
          "  --warmup N         Requests that only fill the cache: 5000, or 10%. [0]\n"
          "  --rounds N         Repeats with N seeds, and gives 95 % intervals. A seed\n"
          "                     changes a generated trace, or the hashes of a file. [1]\n"
          "  --ignore LIST      What to leave out of the trace: deletes, resizes (a key\n"
          "                     keeps its first size), ttl, or none.\n"
-         "                     [deletes,resizes for plain traces, else none]\n"
+         "                     [all three for plain traces, else none]\n"
          "  --columns LIST     The columns of a CSV file; see below.\n"
          "  --trace-format F   Format of the trace, if its content does not tell it.\n"
          "  --format FORMAT    Form of the results: table, csv or json. [table]\n"
@@ -115,6 +115,7 @@ static int add_ignored(struct simulate_options *options, const char *text)
     }
     options->ignores |= bits[chosen];
     options->ignores_given = true;
+    options->reader.plain_ttls = true;
     return 0;
 }
 
@@ -255,6 +256,21 @@ static int set_option(struct simulate_options *options, int flag, const char *te
     }
 }
 
+/* Shares and bare numbers count objects, whatever else the list has. */
+static void derive_unit(struct simulate_options *options)
+{
+    size_t n_bytes = 0;
+
+    for (size_t i = 0; i < options->n_capacities; i++) {
+        n_bytes += options->capacities[i].names_bytes;
+    }
+    options->by_bytes = n_bytes > 0 && n_bytes == options->n_capacities;
+    if (n_bytes > 0 && !options->by_bytes) {
+        fprintf(stderr, "tierbench: all these capacities count objects, also those with a unit; "
+                        "for bytes add --by bytes\n");
+    }
+}
+
 static int derive_fields(struct simulate_options *options, int argc, char **argv)
 {
     int arguments = argc - optind;
@@ -270,8 +286,8 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
         add_policy_named(options, "all") != 0) {
         return -1;
     }
-    for (size_t i = 0; i < options->n_capacities && !options->unit_given; i++) {
-        options->by_bytes |= options->capacities[i].names_bytes;
+    if (!options->unit_given) {
+        derive_unit(options);
     }
     if (options->n_capacities == 0) {
         return each_part(options, CAPACITIES_DEFAULT, add_capacity);
@@ -298,6 +314,13 @@ int simulate_options_parse(struct simulate_options *options, int argc, char **ar
         {"generate", required_argument, NULL, 'g'},
         {"threads", required_argument, NULL, 't'},
         {"help", no_argument, NULL, 'h'},
+        /* Abbreviations that release 0.1.0 takes, and that later options make ambiguous. */
+        {"c", required_argument, NULL, 'c'},
+        {"t", required_argument, NULL, 't'},
+        {"po", required_argument, NULL, 'p'},
+        {"pol", required_argument, NULL, 'p'},
+        {"poli", required_argument, NULL, 'p'},
+        {"polic", required_argument, NULL, 'p'},
         {NULL, 0, NULL, 0},
     };
     long cores = sysconf(_SC_NPROCESSORS_ONLN);

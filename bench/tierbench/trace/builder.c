@@ -283,10 +283,10 @@ int trace_load(const char *path, const struct trace_options *options, struct tra
     }
     struct trace_builder *builder = builder_new(options, trace_reader_traits(reader));
     int error = builder != NULL ? read_all(reader, builder) : -ENOMEM;
-    uint64_t n_gaps = trace_reader_traits(reader)->n_gaps;
+    struct trace_traits traits = *trace_reader_traits(reader);
     trace_reader_close(reader);
     if (error == 0) {
-        builder->trace.traits.n_gaps = n_gaps;
+        builder->trace.traits = traits;
         error = trace_builder_finish(builder, ret_trace);
     } else {
         trace_builder_free(builder);

@@ -7,6 +7,12 @@
 
 void trace_tell_caveats(const struct trace *trace, json_t *sentences)
 {
+    if (trace->traits.doubt[0] != '\0') {
+        results_say(sentences,
+                    "The file is read as a plain trace, but %s. If all is well, --trace-format "
+                    "plain hides this warning.",
+                    trace->traits.doubt);
+    }
     if (trace->traits.n_gaps > 0) {
         results_say(sentences, "The trace is not complete: the node noted that requests are "
                                "missing. Its lines that begin with # tell where.");
@@ -26,5 +32,9 @@ void trace_tell_caveats(const struct trace *trace, json_t *sentences)
     if (trace->traits.unused_columns[0] != '\0') {
         results_say(sentences, "These columns are not used: %s. --columns can name them.",
                     trace->traits.unused_columns);
+    }
+    if (trace->traits.unused_ttls) {
+        results_say(sentences, "The TTLs of a plain trace are not used. --columns can name them; "
+                               "simulate also applies them with --ignore none.");
     }
 }

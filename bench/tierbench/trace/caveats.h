@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-/* Appends a sentence each for gaps, a clock that steps back, and columns that are not used. */
+/* Appends a sentence each for a doubt, gaps, a clock that steps back, and unused columns. */
 void trace_tell_caveats(const struct trace *trace, json_t *sentences);
 
 #endif

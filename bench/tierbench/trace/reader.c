@@ -1,6 +1,7 @@
 /* Opens a trace, chooses its format, and passes on the records of that format. The user's choice
  * comes first, then the first format of the table that recognises the beginning of the file. A file
- * that none recognises is read as plain, which refuses its first odd line. */
+ * that none recognises is read as plain, which refuses its first odd line. No other format may
+ * claim a file that can be a true plain trace: scripts rely on its figures. */
 #include "tierbench/trace/reader.h"
 
 #include "tierbench/trace/formats/foreign.h"
@@ -104,6 +105,7 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     struct input *input = &parser->input;
 
     parser->columns = is_given(options->columns) ? options->columns : NULL;
+    parser->plain_ttls = options->plain_ttls;
     parser->named = is_given(options->format) && strcasecmp(options->format, "auto") != 0;
     if (parser->named && (reader->format = format_by_name(parser, options->format)) == NULL) {
         return -1;

@@ -27,12 +27,15 @@ struct trace_traits {
     double sample_share; /* Share of all keys that the trace follows; 1 unless it says so */
     uint64_t n_gaps;     /* Places where it says that requests are missing; grows while reading */
     char unused_columns[128]; /* Names in a header that `plain` does not know */
+    bool unused_ttls;         /* A plain trace has a column of TTLs, and `plain_ttls` is off */
+    char doubt[256]; /* Why this may be no whole plain trace, or empty; may come while reading */
 };
 
-/* Texts as the user gave them; NULL or empty if not given. */
+/* The texts are as the user gave them; NULL or empty if not given. */
 struct trace_reader_options {
     const char *format;  /* Of --trace-format, where the content does not decide */
     const char *columns; /* Of --columns, for any CSV */
+    bool plain_ttls;     /* Use the column `ttl` of a plain trace, which release 0.1.0 skips */
 };
 
 struct trace_reader;

@@ -75,6 +75,20 @@ static void settle_units(struct columns *columns, struct text first_row)
     columns->ttl_unit = columns->ttl_unit == UNIT_UNKNOWN ? UNIT_S : columns->ttl_unit;
 }
 
+/* The rule of release 0.1.0 for a header. */
+static bool has_bare_key(struct text line)
+{
+    struct fields fields;
+
+    (void)fields_split_plain(line, &fields);
+    for (size_t i = 0; i < fields.n; i++) {
+        if (text_is(text_trim(fields.at[i]), "key")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool find_plain_names(struct text line, char separator, struct columns *columns)
 {
     static const char *const names[COLUMNS] = {
@@ -86,26 +100,32 @@ static bool find_plain_names(struct text line, char separator, struct columns *c
         [COLUMN_TTL] = "ttl ttl_s ttl_ms ",
     };
     struct fields fields;
+    bool has_number = false, has_other_name = false;
 
     if (table_split(line, separator, &fields) == NULL) {
         (void)fields_split_plain(line, &fields);
     }
     columns_clear(columns);
     for (size_t i = 0; i < fields.n; i++) {
-        /* Several tabs in a row align words, and a first key such as key|1 is no header. */
-        if ((separator == '\t' && i > 0 && fields.at[i].length == 0) ||
-            ((separator == ';' || separator == '|') && begins_with_digit(fields.at[i]))) {
+        /* Several tabs in a row align words. */
+        if (separator == '\t' && i > 0 && fields.at[i].length == 0) {
             return false;
         }
+        has_number |= begins_with_digit(fields.at[i]);
         for (size_t column = 0; column < COLUMNS; column++) {
             if (names[column] != NULL && text_is_among(text_trim(fields.at[i]), names[column])) {
                 columns->at[column] = i;
+                has_other_name |= column != COLUMN_KEY;
             }
         }
     }
     columns->separator = separator;
     columns->n_fields = fields.n;
-    return columns->at[COLUMN_KEY] != COLUMN_ABSENT;
+    bool may_be_key = separator == ';' || separator == '|';
+    columns->bare = !may_be_key && has_bare_key(line);
+    /* A first request such as key|1, user;key or "key" 5 is no header. */
+    return columns->at[COLUMN_KEY] != COLUMN_ABSENT &&
+           (columns->bare || (!has_number && (has_other_name || !may_be_key)));
 }
 
 /* The plain format skips the columns that it cannot use. */

@@ -33,6 +33,7 @@ struct columns {
     size_t n_fields;    /* Of the header, or else of the first row */
     struct text header; /* In the window; empty if there is none */
     const char *skip;   /* A byte of the last line before the rows, or NULL */
+    bool bare; /* A plain header without quotes, semicolons or bars; keys keep their quotes */
     struct op_word words[COLUMNS_WORDS_MAX];
     size_t n_words;
 };

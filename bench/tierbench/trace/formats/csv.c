@@ -2,10 +2,12 @@
  *
  * The second is the plain format with a header, and is lenient: a row may lack fields at its end,
  * each row may have commas or blanks, a quote need not be closed, and a time or TTL that cannot be
- * read is skipped. With --columns these are errors. */
+ * read is skipped. With --columns these are errors. Below a header that release 0.1.0 knows, a row
+ * that it reads rightly gives the same request. */
 #include "tierbench/trace/formats/columns.h"
 #include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/table.h"
+#include "tierbench/trace/formats/twitter.h"
 
 #include <stdio.h>
 
@@ -62,6 +64,36 @@ static void unescape_key(struct csv *csv, struct text line)
     *key = (struct text){csv->key, n};
 }
 
+/* Gives the key back the quotes that it has in the line. */
+static void requote_key(struct csv *csv, struct text line)
+{
+    if (!has(csv, COLUMN_KEY)) {
+        return;
+    }
+    struct text *key = &csv->fields.at[csv->columns.at[COLUMN_KEY]];
+    if (key->bytes != line.bytes && key->bytes[-1] == '"') {
+        *key = (struct text){key->bytes - 1, key->length + 2};
+    }
+}
+
+/* Is a quote that the line leaves open a part of its key? Then the row has no further lines. */
+static bool key_opens_quote(struct csv *csv, struct text line)
+{
+    if (table_split(line, csv->columns.separator, &csv->fields) != NULL) {
+        return false;
+    }
+    (void)fields_split_plain(line, &csv->fields);
+    return has(csv, COLUMN_KEY) && text_begins(field(csv, COLUMN_KEY), "\"");
+}
+
+/* Do two tabs only align the size, so that it stands where the operation belongs? */
+ALWAYS_INLINE bool tabs_align(const struct csv *csv)
+{
+    return csv->columns.separator == '\t' && csv->columns.bare && has(csv, COLUMN_SIZE) &&
+           has(csv, COLUMN_OP) && field(csv, COLUMN_SIZE).length == 0 &&
+           text_is_number(field(csv, COLUMN_OP));
+}
+
 /* Splits a line that has a quote or a NUL, or not the usual number of fields. Returns 0 or -1. */
 static int split_unusual(struct parser *parser)
 {
@@ -71,6 +103,10 @@ static int split_unusual(struct parser *parser)
     if (memchr(parser->line.bytes, '\0', parser->line.length) != NULL) {
         return parser_fail_at_line(parser, "not text", NULL);
     }
+    if (csv->columns.bare && (separator == ' ' || key_opens_quote(csv, parser->line))) {
+        (void)fields_split_plain(parser->line, &csv->fields);
+        return 0;
+    }
     int result = table_split_line(parser, separator, &csv->fields);
     if (result < 0) {
         return -1;
@@ -78,11 +114,14 @@ static int split_unusual(struct parser *parser)
     if (result == 0 && !csv->lenient) {
         return parser_fail_at_line(parser, "a quote is not closed", NULL);
     }
-    bool other_separator = separator == ','    ? csv->fields.n == 1
-                           : separator == '\t' ? csv->fields.n != csv->columns.n_fields
-                                               : separator == ' ';
+    bool other_separator = separator == ',' ? csv->fields.n == 1
+                           : separator == '\t'
+                               ? csv->fields.n != csv->columns.n_fields || tabs_align(csv)
+                               : separator == ' ';
     if (csv->lenient && (result == 0 || other_separator)) {
         (void)fields_split_plain(parser->line, &csv->fields);
+    } else if (csv->columns.bare) {
+        requote_key(csv, parser->line);
     } else {
         unescape_key(csv, parser->line);
     }
@@ -98,7 +137,7 @@ ALWAYS_INLINE int csv_split(struct parser *parser)
                       : fields_split_words(line, &csv->fields) &&
                             memchr(line.bytes, '"', line.length) == NULL;
 
-    return simple && (csv->fields.n == csv->columns.n_fields || !csv->lenient)
+    return simple && (csv->fields.n == csv->columns.n_fields || !csv->lenient) && !tabs_align(csv)
                ? 0
                : split_unusual(parser);
 }
@@ -196,7 +235,10 @@ ALWAYS_INLINE int csv_parse(struct parser *parser, struct trace_record *record)
     }
     if (parser->line_is_open && !parser->named && n < csv->columns.n_fields &&
         line_seems_cut(n, csv->n_fields_min, csv->n_requests)) {
-        return csv_refuse(parser, "the line has fewer fields than all before it");
+        if (!csv->lenient) {
+            return csv_refuse(parser, "the line has fewer fields than all before it");
+        }
+        parser_doubt(parser, LINE_CUT_DOUBT, NULL);
     }
     struct text key = has(csv, COLUMN_KEY) ? field(csv, COLUMN_KEY) : (struct text){0};
     if (key.length == 0) {
@@ -234,6 +276,20 @@ static void name_unused_columns(const struct columns *columns, struct trace_trai
     }
 }
 
+/* Notes what the plain format leaves out. */
+static void limit_to_plain(struct parser *parser, struct columns *columns)
+{
+    name_unused_columns(columns, &parser->traits);
+    if (columns->at[COLUMN_TTL] != COLUMN_ABSENT && !parser->plain_ttls) {
+        columns->at[COLUMN_TTL] = COLUMN_ABSENT;
+        parser->traits.unused_ttls = true;
+    }
+    if (twitter_is_header(columns->header)) {
+        parser_doubt(parser, "it has the columns of Twitter's traces",
+                     "--trace-format twitter uses them all");
+    }
+}
+
 static int csv_start(struct parser *parser)
 {
     struct csv *csv = parser->state;
@@ -260,7 +316,7 @@ static int csv_start(struct parser *parser)
         memcpy(csv->header, columns->header.bytes, csv->header_length);
     }
     if (csv->lenient) {
-        name_unused_columns(columns, &parser->traits);
+        limit_to_plain(parser, columns);
     }
     if (columns->skip != NULL) {
         line_advance_to(parser, columns->skip);

@@ -1,5 +1,6 @@
 /* Knows files that users mistake for traces, by their magic numbers or by their first lines. The
- * second is a guess, which --trace-format plain overrides. */
+ * second is a guess, which --trace-format plain overrides. Where a true plain trace could have
+ * these lines, the guess gives only a warning. */
 #include "tierbench/trace/formats/foreign.h"
 
 #include "tierbench/trace/formats/codec.h"
@@ -20,21 +21,35 @@ static size_t count_byte(struct text text, char byte)
     return n;
 }
 
+/* Has the text a NUL, or a byte that cannot follow its neighbour in UTF-8? */
+static bool has_stray_byte(struct text text)
+{
+    for (size_t i = 1; i < text.length; i++) {
+        unsigned before = (unsigned char)text.bytes[i - 1], byte = (unsigned char)text.bytes[i];
+        bool continues = (byte & 0xc0) == 0x80;
+        if (byte == 0 || (continues ? before < 0x80 : before >= 0xc0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the first control byte if they are frequent, or NULL. */
 static const char *find_binary(struct text head)
 {
     const char *first = NULL;
-    size_t n = 0, length = head.length < 4096 ? head.length : 4096;
+    size_t n = 0;
 
-    for (size_t i = 0; i < length; i++) {
+    head.length = head.length < 4096 ? head.length : 4096;
+    for (size_t i = 0; i < head.length; i++) {
         char byte = head.bytes[i];
         if ((unsigned char)byte < ' ' && byte != '\n' && !is_blank(byte)) {
             first = n++ == 0 ? &head.bytes[i] : first;
         }
     }
-    /* Keys may have a control byte as a separator, but not many different ones. */
-    bool varied = first != NULL && count_byte((struct text){head.bytes, length}, *first) < n;
-    return varied && n > length / 32 ? first : NULL;
+    /* Keys may have control bytes as separators. Then the rest is text. */
+    bool varied = first != NULL && count_byte(head, *first) < n;
+    return varied && n > head.length / 32 && has_stray_byte(head) ? first : NULL;
 }
 
 int foreign_refuse_wrapped(struct parser *parser)
@@ -83,10 +98,54 @@ static bool is_json(struct text line)
            (line.bytes[0] == '[' && text_end(line)[-1] == ']' && count_byte(line, ',') > 0);
 }
 
+/* JSON over many lines: a bracket alone, and then members with commas behind them. */
+static bool is_json_document(const struct sample *sample)
+{
+    size_t n_commas = 0;
+
+    for (size_t i = 1; i < sample->n; i++) {
+        n_commas += text_end(text_trim(sample->lines[i]))[-1] == ',';
+    }
+    return text_is_among(text_trim(sample->lines[0]), "{ [ [{ ") && n_commas > 0;
+}
+
+/* Keys such as <id> have no closing tag. */
 static bool is_markup(struct text line, struct text head)
 {
-    return line.bytes[0] == '<' && (text_begins(line, "<!") || text_begins(line, "<?") ||
-                                    memmem(head.bytes, head.length, "</", 2) != NULL);
+    return line.bytes[0] == '<' && memmem(head.bytes, head.length, "</", 2) != NULL;
+}
+
+static bool is_markup_document(struct text line, struct text head)
+{
+    static const char *const starts[] = {"<!doctype ", "<?xml ", "<html>", "<html "};
+
+    for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
+        size_t length = strlen(starts[i]);
+        if (line.length >= length && text_is((struct text){line.bytes, length}, starts[i])) {
+            return starts[i][length - 1] == ' ' || is_markup(line, head);
+        }
+    }
+    return false;
+}
+
+/* Does the first line name a column of sizes or times, and have all others a number there? */
+static bool has_header(const struct sample *sample, char separator)
+{
+    struct fields fields;
+    size_t column = 0;
+
+    (void)fields_split(sample->lines[0], separator, &fields);
+    size_t n = fields.n;
+    while (column < n && !text_is_among(fields.at[column], "size bytes time timestamp ")) {
+        column++;
+    }
+    for (size_t i = 1; i < sample->n && column < n; i++) {
+        (void)fields_split(sample->lines[i], separator, &fields);
+        if (fields.n != n || !begins_with_digit(fields.at[column])) {
+            return false;
+        }
+    }
+    return n > 1 && column < n && sample->n > 1;
 }
 
 /* Has each line the same number of separators, at least `n_min`, and the last one a number between
@@ -203,11 +262,11 @@ int foreign_refuse_lookalike(struct parser *parser)
         return 0;
     }
     struct text first = text_trim(sample.lines[0]);
-    if (is_json(first)) {
+    if (is_json_document(&sample)) {
         return refuse_at(parser, first.bytes, "this looks like JSON, not like a trace",
                          PLAIN_ADVICE);
     }
-    if (is_markup(first, head)) {
+    if (is_markup_document(first, head)) {
         return refuse_at(parser, first.bytes, "this looks like HTML or XML, not like a trace",
                          PLAIN_ADVICE);
     }
@@ -215,19 +274,37 @@ int foreign_refuse_lookalike(struct parser *parser)
         return refuse_at(parser, first.bytes, "this is only a pointer of Git LFS",
                          "get the trace with git lfs pull");
     }
-    if ((is_separated_by(&sample, ';', 1) || is_separated_by(&sample, '|', 2)) &&
-        !lines_are_keys(head, sample.lines[sample.n - 1])) {
-        return refuse_at(parser, first.bytes, "this looks like a CSV with unknown columns",
-                         COLUMNS_ADVICE "; " PLAIN_ADVICE);
-    }
-    if (sample.n >= EXPORT_LINES_MIN && begins_with_op(&sample)) {
-        return refuse_at(parser, first.bytes,
-                         "the first column looks like an operation, not like a key",
-                         "give --columns op=1,key=2; " PLAIN_ADVICE);
-    }
-    if ((sample.n >= EXPORT_LINES_MIN || count_byte(first, ',') > 0) && begins_with_clock(head)) {
-        return refuse_at(parser, first.bytes, "the first column looks like a time, not like a key",
-                         COLUMNS_ADVICE "; " PLAIN_ADVICE);
+    if (has_header(&sample, ';') || has_header(&sample, '|')) {
+        return refuse_at(parser, first.bytes, "this is the header of a CSV with unknown columns",
+                         COLUMNS_ADVICE);
     }
     return 0;
+}
+
+const char *foreign_doubt_lookalike(struct parser *parser)
+{
+    struct text head = parser_window(parser);
+    struct sample sample;
+
+    sample_take(head, &sample);
+    if (sample.n == 0) {
+        return NULL;
+    }
+    struct text first = text_trim(sample.lines[0]);
+    const char *no_table = is_json(first)           ? "it looks like JSON"
+                           : is_markup(first, head) ? "it looks like HTML or XML"
+                                                    : NULL;
+    if (no_table != NULL) {
+        parser_doubt(parser, no_table, NULL);
+    } else if ((is_separated_by(&sample, ';', 1) || is_separated_by(&sample, '|', 2)) &&
+               !lines_are_keys(head, sample.lines[sample.n - 1])) {
+        parser_doubt(parser, "it looks like a table with semicolons or bars", COLUMNS_ADVICE);
+    } else if (sample.n >= EXPORT_LINES_MIN && begins_with_op(&sample)) {
+        parser_doubt(parser, "its first column looks like an operation, not like a key",
+                     "then give --columns op=1,key=2");
+    } else if ((sample.n >= EXPORT_LINES_MIN || count_byte(first, ',') > 0) &&
+               begins_with_clock(head)) {
+        parser_doubt(parser, "its first column looks like a time, not like a key", COLUMNS_ADVICE);
+    }
+    return no_table;
 }

@@ -1,5 +1,5 @@
-/* Tells the user why a trace is refused. A quoted line is cut and has only printable ASCII, so that
- * it cannot disturb a terminal. */
+/* Tells the user why a trace is refused or doubted. A quoted line is cut and has only printable
+ * ASCII, so that it cannot disturb a terminal. */
 #include "tierbench/trace/formats/format.h"
 
 #include <inttypes.h>
@@ -38,6 +38,16 @@ int parser_fail_at_line(struct parser *parser, const char *why, const char *advi
              quote, i < parser->line.length ? "..." : "", advice == NULL ? "" : "; ",
              advice == NULL ? "" : advice);
     return -1;
+}
+
+void parser_doubt(struct parser *parser, const char *why, const char *advice)
+{
+    struct trace_traits *traits = &parser->traits;
+
+    if (!parser->named && traits->doubt[0] == '\0') {
+        snprintf(traits->doubt, sizeof(traits->doubt), "%s%s%s", why, advice == NULL ? "" : "; ",
+                 advice == NULL ? "" : advice);
+    }
 }
 
 int parser_fill(struct parser *parser)

@@ -28,6 +28,7 @@ struct parser {
     void *state;         /* The format's own; zeros at first */
     bool named;          /* The user has named the format, so that it need not look plausible */
     const char *columns; /* Of --columns, or NULL; valid only during start() */
+    bool plain_ttls;     /* As in struct trace_reader_options */
 
     struct text line; /* The line being parsed, without its end */
     uint64_t line_number;
@@ -68,6 +69,10 @@ __attribute__((cold, format(printf, 2, 3))) int parser_fail(struct parser *parse
                                                             const char *format, ...);
 __attribute__((cold)) int parser_fail_at_line(struct parser *parser, const char *why,
                                               const char *advice);
+
+/* Notes a warning about a file that is read all the same. The first one stays. There is none if the
+ * user has named the format. `advice` may be NULL. */
+__attribute__((cold)) void parser_doubt(struct parser *parser, const char *why, const char *advice);
 
 /* input_fill(), with the sentence for the user if it fails. */
 int parser_fill(struct parser *parser);

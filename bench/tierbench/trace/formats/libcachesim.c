@@ -30,9 +30,21 @@ static size_t count_columns(struct text head)
     return known ? fields.n : 0;
 }
 
+/* A plain trace that was made of such a file may still have the comment. */
 static bool libcachesim_recognises(struct text head)
 {
-    return count_columns(head) > 0;
+    struct sample sample;
+    struct fields fields;
+
+    if (count_columns(head) == 0) {
+        return false;
+    }
+    sample_take(head, &sample);
+    if (sample.n == 0) {
+        return true;
+    }
+    (void)fields_split(sample.lines[0], ',', &fields);
+    return fields.n >= N_COLUMNS && text_is_number(text_trim(fields.at[SIZE]));
 }
 
 static int libcachesim_start(struct parser *parser)

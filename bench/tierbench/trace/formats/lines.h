@@ -140,6 +140,8 @@ static inline bool line_seems_cut(size_t n_fields, size_t n_fields_min, uint64_t
     return n_fields < n_fields_min && n_lines >= 8;
 }
 
+#define LINE_CUT_DOUBT "it may be cut: its last line has no end, and fewer fields than all others"
+
 /* The first lines of a file, for a look ahead; without blank lines and those that begin with #.
  * A line that the window cuts is left out, unless it is the first. */
 #define SAMPLE_LINES_MAX 64

@@ -8,20 +8,23 @@ static bool is_mark(struct text line)
     return line.length == 1 && line.bytes[0] == '*';
 }
 
+/* In a plain trace * is a key. So all of the beginning must fit, not only its first lines. */
 static bool lirs_recognises(struct text head)
 {
-    struct sample sample;
-    size_t n_marks = 0;
+    size_t n = 0, n_marks = 0;
 
-    sample_take(head, &sample);
-    for (size_t i = 0; i < sample.n; i++) {
-        struct text line = text_trim(sample.lines[i]);
+    while (head.length > 0 && (n < SAMPLE_LINES_MAX || n_marks > 0)) {
+        struct text whole = text_take_line(&head), line = text_trim(whole);
+        if (line.length == 0 || whole.bytes[0] == '#') {
+            continue;
+        }
         if (!is_mark(line) && !text_is_number(line)) {
             return false;
         }
+        n++;
         n_marks += is_mark(line);
     }
-    return n_marks > 0 && n_marks < sample.n;
+    return n_marks > 0 && n_marks < n;
 }
 
 ALWAYS_INLINE int lirs_parse(struct parser *parser, struct trace_record *record)

@@ -17,13 +17,13 @@ enum column { KEY, SIZE, OP, COUNT, TIME, TTL, KEY_SIZE, RESPONSE_SIZE, OFFSET, 
 struct family {
     const char *names[N_COLUMNS];
     unsigned needed; /* A bit for each column that the header must have */
-    enum time_unit time_unit;
     char (*op_of)(struct text);
 };
 
 struct meta {
     const struct family *family;
     size_t columns[N_COLUMNS], n_fields;
+    enum time_unit time_unit; /* By the first time: older CDN traces have seconds, later ones ms */
     struct op_memo ops;
     struct fields fields;
 };
@@ -42,7 +42,6 @@ static const struct family key_value = {
               [TTL] = "ttl",
               [KEY_SIZE] = "key_size"},
     .needed = 1 << KEY | 1 << SIZE | 1 << OP | 1 << COUNT,
-    .time_unit = UNIT_S,
     .op_of = op_of_word,
 };
 
@@ -53,7 +52,6 @@ static const struct family cdn = {
               [TTL] = "TTL",
               [RESPONSE_SIZE] = "responseSize"},
     .needed = 1 << KEY | 1 << SIZE | 1 << TIME | 1 << RESPONSE_SIZE,
-    .time_unit = UNIT_MS,
 };
 
 static const struct family storage = {
@@ -65,7 +63,6 @@ static const struct family storage = {
               [OFFSET] = "io_offset",
               [SHARD] = "rs_shard_id"},
     .needed = 1 << KEY | 1 << SIZE | 1 << OP | 1 << OFFSET,
-    .time_unit = UNIT_S,
     .op_of = storage_op,
 };
 
@@ -122,6 +119,16 @@ ALWAYS_INLINE bool take_size(const struct meta *meta, struct trace_record *recor
     return true;
 }
 
+ALWAYS_INLINE bool take_time(struct meta *meta, struct trace_record *record)
+{
+    struct text text = field(meta, TIME);
+
+    if (meta->time_unit == UNIT_UNKNOWN && begins_with_digit(text)) {
+        meta->time_unit = time_unit_guess(text);
+    }
+    return meta->time_unit != UNIT_UNKNOWN && time_parse(text, meta->time_unit, &record->time_us);
+}
+
 /* Returns NULL with a record and how often it occurs, or why the line is none. */
 ALWAYS_INLINE const char *meta_convert(struct meta *meta, struct text line,
                                        struct trace_record *record, uint64_t *ret_count)
@@ -147,8 +154,7 @@ ALWAYS_INLINE const char *meta_convert(struct meta *meta, struct text line,
     if (!take_size(meta, record)) {
         return "the size is not a number";
     }
-    if (has(meta, TIME) &&
-        !time_parse(field(meta, TIME), meta->family->time_unit, &record->time_us)) {
+    if (has(meta, TIME) && !take_time(meta, record)) {
         return "the time is not a number";
     }
     if (has(meta, TTL) && !ttl_parse(field(meta, TTL), UNIT_S, &record->ttl_us) &&
@@ -178,6 +184,14 @@ ALWAYS_INLINE int meta_parse(struct parser *parser, struct trace_record *record)
     return count > 0;
 }
 
+/* Other tables may have the columns of a key-value trace, but hardly these words. */
+static bool has_operation_of_meta(const struct meta *meta)
+{
+    struct text op = field(meta, OP);
+
+    return text_begins(op, "GET") || text_begins(op, "SET") || text_begins(op, "DELETE");
+}
+
 /* Finds the columns of a key-value trace without a header, by their number. */
 static bool guess_header(struct meta *meta, struct text line)
 {
@@ -191,14 +205,12 @@ static bool guess_header(struct meta *meta, struct text line)
     uint64_t count;
 
     for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
+        meta->time_unit = UNIT_UNKNOWN;
         if (take_header(meta, (struct text){headers[i], strlen(headers[i])}) &&
             meta_convert(meta, line, &record, &count) == NULL && meta->fields.n == meta->n_fields) {
-            /* Other tables may have such columns, but hardly these values. */
-            struct text op = field(meta, OP);
             uint64_t key_size;
-            return (text_begins(op, "GET") || text_begins(op, "SET") ||
-                    text_begins(op, "DELETE")) &&
-                   count > 0 && number_parse(field(meta, KEY_SIZE), &key_size) && key_size > 0 &&
+            return has_operation_of_meta(meta) && count > 0 &&
+                   number_parse(field(meta, KEY_SIZE), &key_size) && key_size > 0 &&
                    key_size <= 1024;
         }
     }
@@ -213,6 +225,23 @@ static bool find_columns(struct meta *meta, const struct family *family, struct 
     sample_take(head, &sample);
     return sample.n > 0 && (take_header(meta, sample.lines[0]) ||
                             (family == &key_value && guess_header(meta, sample.lines[0])));
+}
+
+/* A plain header has `key`, too. So a key-value trace must be as Meta publishes it. */
+static bool recognises_family(const struct family *family, struct text head)
+{
+    struct meta meta = {0};
+    struct sample sample;
+
+    if (!find_columns(&meta, family, head)) {
+        return false;
+    }
+    sample_take(head, &sample);
+    if (family != &key_value || sample.n < 2 || !take_header(&meta, sample.lines[0])) {
+        return true;
+    }
+    (void)fields_split(sample.lines[1], ',', &meta.fields);
+    return has(&meta, KEY_SIZE) && meta.fields.n >= meta.n_fields && has_operation_of_meta(&meta);
 }
 
 static int start_family(struct parser *parser, const struct family *family)
@@ -238,7 +267,7 @@ static long meta_read(struct parser *parser, struct trace_record *ret_records, s
 #define META_FORMAT(format, format_name, family)                                                   \
     static bool family##_recognises(struct text head)                                              \
     {                                                                                              \
-        return find_columns(&(struct meta){0}, &family, head);                                     \
+        return recognises_family(&family, head);                                                   \
     }                                                                                              \
     static int family##_start(struct parser *parser)                                               \
     {                                                                                              \

@@ -5,7 +5,7 @@
  * - Empty lines and lines that begin with # are skipped.
  *
  * It gets every file that no other format recognises, and so it is suspicious, unless the user has
- * named it. */
+ * named it. But it reads every true trace as release 0.1.0 does: a doubt is only a warning. */
 #include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/values.h"
 
@@ -13,9 +13,10 @@
 #define OPEN_LINE_BYTES_MAX 4096
 
 struct plain {
-    bool only_numbers;   /* The first lines are those of a LIRS trace, whose marks may come later */
-    uint64_t n_requests; /* So far */
-    size_t n_fields_min; /* Of these */
+    bool only_numbers; /* The lines so far are those of a LIRS trace, whose marks may come later */
+    const char *no_table; /* What else the file looks like, or NULL */
+    uint64_t n_requests;  /* So far */
+    size_t n_fields_min;  /* Of these */
     struct op_memo ops;
     struct fields fields;
 };
@@ -29,10 +30,12 @@ static char plain_op(struct text text)
 static int plain_refuse(struct parser *parser, const char *why)
 {
     const struct plain *plain = parser->state;
-    /* After many good lines it is a plain trace with a bad line, not another kind of CSV. */
-    bool advise = plain->n_requests < SAMPLE_LINES_MAX && plain->fields.n > 1;
+    const char *advice = plain->no_table != NULL ? plain->no_table
+                         : plain->fields.n > 1   ? COLUMNS_ADVICE
+                                                 : NULL;
 
-    return parser_fail_at_line(parser, why, advise ? COLUMNS_ADVICE : NULL);
+    /* After many good lines it is a plain trace with a bad line, not another kind of file. */
+    return parser_fail_at_line(parser, why, plain->n_requests < SAMPLE_LINES_MAX ? advice : NULL);
 }
 
 /* Checks a line with more than three fields, or without an end. */
@@ -49,8 +52,7 @@ static int plain_check_unusual(struct parser *parser)
             break;
         }
         if (extra.length > 0) {
-            return parser_fail_at_line(parser, "the line has more fields than KEY SIZE OP",
-                                       COLUMNS_ADVICE "; --trace-format plain skips the others");
+            parser_doubt(parser, "it has more fields than KEY SIZE OP", COLUMNS_ADVICE);
         }
     }
     if (parser->line_is_open && parser->line.length > OPEN_LINE_BYTES_MAX) {
@@ -58,7 +60,7 @@ static int plain_check_unusual(struct parser *parser)
     }
     if (parser->line_is_open &&
         line_seems_cut(plain->fields.n, plain->n_fields_min, plain->n_requests)) {
-        return parser_fail_at_line(parser, "the line has fewer fields than all before it", NULL);
+        parser_doubt(parser, LINE_CUT_DOUBT, NULL);
     }
     return 0;
 }
@@ -84,6 +86,7 @@ ALWAYS_INLINE int plain_parse(struct parser *parser, struct trace_record *record
     } else if (plain->only_numbers && key.length == 1 && key.bytes[0] == '*') {
         return 0;
     }
+    plain->only_numbers &= fields->n == 1 && begins_with_digit(key);
     *record = (struct trace_record){
         .key_hash = hash_of_text(key), .size = 1, .op = 'r', .sized = size.length > 0};
     if (size.length > 0 && !number_parse_32(size, &record->size)) {
@@ -115,6 +118,7 @@ static int plain_start(struct parser *parser)
     for (size_t i = 0; i < sample.n; i++) {
         plain->only_numbers &= text_is_number(text_trim(sample.lines[i]));
     }
+    plain->no_table = foreign_doubt_lookalike(parser);
     return foreign_refuse_lookalike(parser);
 }
 

@@ -87,7 +87,8 @@ static bool redis_recognises(struct text head)
     /* A monitor that saw no command, or whose first one is too long for the sample. */
     struct text rest = text_from(head, sample.lines[sample.n - 1].bytes);
     bool begun = text_begins(text_take_line(&rest), "OK");
-    return begun && (rest.length == 0 || prefix_parse(rest, &time_us, &database) != NULL);
+    return begun &&
+           ((rest.length == 0 && sample.n == 1) || prefix_parse(rest, &time_us, &database) != NULL);
 }
 
 static int redis_fail(struct parser *parser, const char *why)

@@ -5,6 +5,8 @@
  * Times are in seconds. Keys may contain commas and are not quoted, so that the other fields count
  * from the end. An object has the size of its key and its value. A read or delete with a value size
  * of 0 found nothing, and names no size. */
+#include "tierbench/trace/formats/twitter.h"
+
 #include "tierbench/trace/formats/times.h"
 
 #define N_COLUMNS 7
@@ -49,8 +51,7 @@ ALWAYS_INLINE const char *twitter_convert(struct twitter *twitter, struct text l
     return NULL;
 }
 
-/* Users add headers, in their own words. */
-static bool is_header(struct text line)
+bool twitter_is_header(struct text line)
 {
     struct fields fields;
 
@@ -67,8 +68,12 @@ static bool twitter_recognises(struct text head)
     struct sample sample;
 
     sample_take(head, &sample);
-    size_t first = sample.n > 1 && is_header(sample.lines[0]);
+    size_t first = sample.n > 1 && twitter_is_header(sample.lines[0]);
     if (sample.n == 0 || twitter_convert(&twitter, sample.lines[first], &record) != NULL) {
+        return false;
+    }
+    /* A header with `key` makes it a plain trace. */
+    if (first > 0 && format_csv.recognises(head)) {
         return false;
     }
     /* Other tables may have numbers and verbs in these places, but no such keys or verbs. */
@@ -83,7 +88,7 @@ ALWAYS_INLINE int twitter_parse(struct parser *parser, struct trace_record *reco
 {
     const char *why = twitter_convert(parser->state, parser->line, record);
 
-    return why == NULL ? 1 : is_header(parser->line) ? 0 : line_refuse(parser, why);
+    return why == NULL ? 1 : twitter_is_header(parser->line) ? 0 : line_refuse(parser, why);
 }
 
 static long twitter_read(struct parser *parser, struct trace_record *ret_records, size_t n)

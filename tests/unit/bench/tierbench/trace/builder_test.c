@@ -27,6 +27,7 @@ static struct trace load_file(struct trace_options options)
 {
     struct trace trace;
 
+    options.reader.plain_ttls = true;
     if (trace_load(path, &options, &trace, error_text, sizeof(error_text)) != 0) {
         fail_msg("%s", error_text);
     }

@@ -64,10 +64,11 @@ static void a_failed_reader_stays_failed(void **state)
 static void other_texts_do_not_pass_as_plain(void **state)
 {
     assert_refused("Dear reader\nthis is no trace\n", ":1: the size");
-    assert_refused("{\"key\":1}\n{\"key\":2}\n", ":1: this looks like JSON");
+    assert_refused("{\"key\":1,\"size\":2}\n", "2}'; it looks like JSON");
     assert_refused("\n{\n\"a\": 1,\n\"b\": 2\n}\n", ":2: this looks like JSON");
     assert_refused("[\n1,\n2\n]\n", ":1: this looks like JSON");
     assert_refused("<html>\n<body>\n</body>\n</html>\n", ":1: this looks like HTML");
+    assert_refused("<?xml version=\"1.0\"?>\n<a/>\n", ":1: this looks like HTML or XML");
     assert_refused("version https://git-lfs.github.com/spec/v1\n", "Git LFS");
     assert_refused("a 1\rb 2\r", "CR alone");
 }
@@ -75,17 +76,8 @@ static void other_texts_do_not_pass_as_plain(void **state)
 static void an_unknown_csv_is_refused_with_advice(void **state)
 {
     static const char *const texts[] = {
-        "when,what,bytes\n1,a,5\n",
-        "1,77,512\n2,78,512\n",
-        "1,77,28\n2,78,28\n",
-        "host,200,GET,/index.html\n",
-        "1;a;5\n2;b;5\n",
-        "1|a|5\n2|b|5\n",
-        "1700000000,42\n1700000001,7\n1700000001,42\n",
-        "2024-01-01T00:00:00Z,42,GET\n2024-01-01T00:00:01Z,7,GET\n2024-01-01T00:00:02Z,9,GET\n",
-        "0,1\n0,2\n0,3\n0,4\n0,1\n1,5\n1,6\n1,2\n1,7\n1,8\n",
-        "R 8\nW 15\nR 8\nR 9\nR 1\nW 2\nR 3\nR 4\n",
-        "1 0 68 0\n2 1 500 0\n3 2 70 0\n",
+        "when,what,bytes\n1,a,5\n", "1,77,512\n2,78,512\n", "1,77,28\n2,78,28\n",
+        "id;size\na;5\nb;5\n",      "time|id\n1|a\n2|b\n",  "1 0 68 0\n2 1 500 0\n3 2 70 0\n",
     };
 
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {

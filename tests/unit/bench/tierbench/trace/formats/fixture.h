@@ -60,6 +60,9 @@ static inline int read_path(const char *from, struct trace_reader_options option
                          record->size * 5ul + record->ttl_us * 7ul + (uint64_t)record->op;
         }
     }
+    if (reader != NULL) {
+        strcpy(got.traits.doubt, trace_reader_traits(reader)->doubt);
+    }
     free(records);
     trace_reader_close(reader);
     return (int)n;
@@ -133,8 +136,23 @@ static inline void assert_file_refused(struct trace_reader_options options, cons
     }
 }
 
-#define OPTIONS(...) ((struct trace_reader_options){__VA_ARGS__})
-#define NO_OPTIONS   OPTIONS(NULL, NULL)
+#define OPTIONS(name, list) ((struct trace_reader_options){.format = (name), .columns = (list)})
+#define NO_OPTIONS          OPTIONS(NULL, NULL)
+
+/* The file at `path` is read as plain with a warning, which naming the format hides. */
+static inline void assert_file_doubted(size_t n_requests, const char *why)
+{
+    read_file(NO_OPTIONS);
+    assert_string_equal(got.traits.format, "plain");
+    assert_int_equal(got.n, n_requests);
+    if (strstr(got.traits.doubt, why) == NULL) {
+        fail_msg("doubt '%s', expected: %s", got.traits.doubt, why);
+    }
+    uint64_t digest = got.digest;
+    read_file(OPTIONS("plain", NULL));
+    assert_int_equal(got.digest, digest);
+    assert_string_equal(got.traits.doubt, "");
+}
 
 static inline void assert_reads_with(struct trace_reader_options options, const char *text,
                                      const char *expected)
@@ -154,6 +172,13 @@ static inline void assert_refused_with(struct trace_reader_options options, cons
 static inline void assert_reads(const char *text, const char *expected)
 {
     assert_reads_with(NO_OPTIONS, text, expected);
+    assert_string_equal(got.traits.doubt, "");
+}
+
+static inline void assert_doubted(const char *text, size_t n_requests, const char *why)
+{
+    whole_file_write_text(path, text);
+    assert_file_doubted(n_requests, why);
 }
 
 static inline void assert_refused(const char *text, const char *why)

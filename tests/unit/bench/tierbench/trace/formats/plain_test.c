@@ -74,15 +74,61 @@ static void a_line_has_a_limit(void **state)
     assert_got("plain: A r 5, B r 6");
 }
 
-static void a_last_line_that_lacks_fields_is_cut(void **state)
+static void a_last_line_that_lacks_fields_is_read_with_a_warning(void **state)
 {
     write_repeated("", "a 512 w\n", 30000, "b 51");
-    assert_file_refused(NO_OPTIONS, ":30001: the line has fewer fields than all before it (the "
-                                    "file ends inside this line and may be cut): 'b 51'");
+    assert_file_doubted(30001, "may be cut");
     write_repeated("key,size,op\n", "a,512,w\n", 10, "b,51");
-    assert_file_refused(NO_OPTIONS, ":12: the line has fewer fields");
+    assert_file_doubted(11, "may be cut");
+    assert_file_refused(OPTIONS(NULL, "key=1"), ":12: the line has fewer fields");
     write_repeated("", "a 512 w\n", 10, "b 51\n");
     read_file(NO_OPTIONS);
+    assert_string_equal(got.traits.doubt, "");
+}
+
+static void keys_that_resemble_other_files_are_read_with_a_warning(void **state)
+{
+    assert_doubted("{\"id\":1} 5\n{\"id\":2} 6\n", 2, "JSON");
+    assert_doubted("{\n}\n{\n", 3, "JSON");
+    assert_doubted("<b>1</b>\n<b>2</b>\n", 2, "HTML");
+    assert_doubted("1;a;5\n2;b;5\n", 2, "semicolons");
+    assert_doubted("1|a|5\n2|b|5\n", 2, "bars");
+    assert_doubted("1700000000,42\n1700000001,7\n1700000001,42\n", 3, "a time");
+    assert_doubted("2024-01-01T00:00:00Z,42,GET\n2024-01-01T00:00:01Z,7,GET\n"
+                   "2024-01-01T00:00:02Z,9,GET\n",
+                   3, "a time");
+    assert_doubted("0,1\n0,2\n0,3\n0,4\n0,1\n1,5\n1,6\n1,2\n1,7\n1,8\n", 10, "a time");
+    assert_doubted("R 8\nW 15\nR 8\nR 9\nR 1\nW 2\nR 3\nR 4\n", 8, "--columns op=1,key=2");
+    assert_doubted("host,200,GET,/index.html\n", 1, "more fields");
+}
+
+static void no_other_format_claims_a_plain_trace(void **state)
+{
+    assert_reads("key|a\nb|c\nkey|a\n", "plain: A r, B r, A r");
+    assert_reads("user;key\nuser;name\n", "plain: A r, B r");
+    assert_reads("\"key\" 5\nb 6\n", "plain: A r 5, B r 6");
+    assert_reads("OK\nOK\n", "plain: A r, A r");
+    assert_reads("# time, object, size\n7, 512\n", "plain: A r 512");
+    assert_reads("a\x01x\x02\nb\x01\xc3\xa4\x02\n", "plain: A r, B r");
+    assert_reads("key,op,size,op_count\na,GET,5,2\n", "plain: A r 5");
+    assert_reads("key,op,size,op_count,key_size\na,r,5,2,1\n", "plain: A r 5");
+    assert_doubted("time,key,key_size,value_size,client,op,ttl\n1,a,1,5,1,set,9\n", 1, "Twitter");
+    write_repeated("*\n", "7\n", 100, "a\n*\n");
+    read_file(NO_OPTIONS);
+    assert_int_equal(got.n, 103);
+    write_repeated("", "7\n", 100, "a\n*\n");
+    read_file(NO_OPTIONS);
+    assert_int_equal(got.n, 102);
+}
+
+static void below_a_header_without_quotes_keys_keep_theirs(void **state)
+{
+    assert_reads("key,size\n\"a\",5\na,6\n\"a,b\",\"7\"\n\"\",8\n",
+                 "plain: A r 5, B r 6, C r 7, D r 8");
+    assert_int_equal(got.records[0].key_hash, XXH3_64bits("\"a\"", 3));
+    assert_reads("key,size\n\"a,5\nb\",6\n", "plain: A r 5, B r 6");
+    assert_reads("key\n\"a\nb\"\n", "plain: A r, B r");
+    assert_reads("key,note,size\na,\"two\nlines\",5\n", "plain: A r 5");
 }
 
 static void a_first_line_names_the_columns(void **state)
@@ -96,17 +142,26 @@ static void a_first_line_names_the_columns(void **state)
     assert_reads("key\t\tsize\nlong\t5\n", "plain: A r 5");
     assert_reads("key\tsize\top\na b\t\tw\nc 5\n", "plain: A w, B r 5");
     assert_reads("\"key\";\"size\"\na;5\n\"a\";6\n", "plain: A r 5, A r 6");
+    assert_reads("key\tsize\top\na\t\t5\n", "plain: A r 5");
     assert_reads("key\nkey\n", "plain: A r");
+}
+
+static void the_ttls_of_a_plain_trace_count_only_on_request(void **state)
+{
+    static const char text[] = "time,key,ttl\n1.5,a,\n2,b,60\nsoon,a,long\n";
+
+    assert_reads(text, "plain: A r @1.500000, B r @2, A r @2");
+    assert_true(got.traits.unused_ttls && !got.traits.ttls);
+    assert_reads_with((struct trace_reader_options){.plain_ttls = true}, text,
+                      "plain: A r @1.500000, B r @2 ~60, A r @2");
+    assert_true(got.traits.ttls && !got.traits.unused_ttls);
 }
 
 static void a_header_gives_time_and_ttl_where_they_are_usable(void **state)
 {
-    assert_reads("time,key,ttl\n1.5,a,\n2,b,60\nsoon,a,long\n",
-                 "plain: A r @1.500000, B r @2 ~60, A r @2");
-    assert_true(got.traits.times && got.traits.ttls);
     assert_reads("key,time_ms\na,1500\n", "plain: A r @1.500000");
     assert_reads("timestamp,key,ttl\nnoon,a,1h\n5,b,60\n", "plain: A r, B r");
-    assert_false(got.traits.times || got.traits.ttls);
+    assert_false(got.traits.times || got.traits.ttls || got.traits.unused_ttls);
 }
 
 int main(void)
@@ -118,7 +173,11 @@ int main(void)
         cmocka_unit_test(odd_keys_are_keys),
         cmocka_unit_test(what_is_no_request_is_refused_with_its_line),
         cmocka_unit_test(a_line_has_a_limit),
-        cmocka_unit_test(a_last_line_that_lacks_fields_is_cut),
+        cmocka_unit_test(a_last_line_that_lacks_fields_is_read_with_a_warning),
+        cmocka_unit_test(keys_that_resemble_other_files_are_read_with_a_warning),
+        cmocka_unit_test(no_other_format_claims_a_plain_trace),
+        cmocka_unit_test(below_a_header_without_quotes_keys_keep_theirs),
+        cmocka_unit_test(the_ttls_of_a_plain_trace_count_only_on_request),
         cmocka_unit_test(a_first_line_names_the_columns),
         cmocka_unit_test(a_header_gives_time_and_ttl_where_they_are_usable),
     };

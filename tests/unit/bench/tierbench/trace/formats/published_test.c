@@ -12,7 +12,7 @@ static void twitter_counts_key_and_value_and_a_miss_has_no_size(void **state)
     assert_reads("0,a,1,1,1,replace,0\r\n0,a,1,1,1,cas,0\r\n0,a,1,1,1,append,0\r\n"
                  "0,a,1,1,1,prepend,0\r\n0,a,1,1,1,incr,0\r\n0,a,1,1,1,decr,0\r\n",
                  "twitter: A w 2, A w 2, A w 2 ~, A w 2 ~, A w 2 ~, A w 2 ~");
-    assert_reads("timestamp,key,key_size,value_size,client,operation,ttl\n1,a,1,5,1,set,9\n",
+    assert_reads("timestamp,anon_key,key_size,value_size,client,operation,ttl\n1,a,1,5,1,set,9\n",
                  "twitter: A w 6 @1 ~9");
 }
 
@@ -42,12 +42,16 @@ static void each_release_of_metas_key_value_traces_is_read(void **state)
 
 static void metas_cdn_and_storage_traces_are_read(void **state)
 {
-    assert_reads(
-        "timestamp,cacheKey,OpType,objectSize,responseSize,responseHeaderSize,rangeStart,"
-        "rangeEnd,TTL,SamplingRate,cache_hit,item_value,RequestHandler,"
-        "cdn_content_type_id,vip_type\n"
-        "1500,0a,1,900,100,50,0,99,600,1,1,0,3,-,1\n2000,0b,1,-1,70,50,-1,-1,-1,1,0,0,3,9,1\n",
-        "meta-cdn: A r 900 @1.500000 ~600, B r 70 @2");
+    assert_reads("timestamp,cacheKey,OpType,objectSize,responseSize,responseHeaderSize,rangeStart,"
+                 "rangeEnd,TTL,SamplingRate,cache_hit,item_value,RequestHandler,"
+                 "cdn_content_type_id,vip_type\n"
+                 "1700000001500,0a,1,900,100,50,0,99,600,1,1,0,3,-,1\n"
+                 "1700000002000,0b,1,-1,70,50,-1,-1,-1,1,0,0,3,9,1\n",
+                 "meta-cdn: A r 900 @1700000001.500000 ~600, B r 70 @1700000002");
+    /* The older releases count seconds. */
+    assert_reads("timestamp,cacheKey,OpType,objectSize,responseSize,responseHeaderSize,rangeStart,"
+                 "rangeEnd,TTL,SamplingRate\n1600000000,a/b.jpg,1,900,950,50,-1,-1,60,0.001\n",
+                 "meta-cdn: A r 900 @1600000000 ~60");
     assert_reads(
         "op_time,block_id,block_id_size,io_size,io_offset,user_name,user_namespace,op_name,"
         "op_count,host_name,rs_shard_id\n1,5,40,80,0,1,1,putChunk.Permanent,1,9,2\n"
@@ -147,7 +151,7 @@ static void each_format_refuses_its_first_odd_line(void **state)
         assert_refused(cases[i][0], cases[i][1]);
     }
     write_repeated("*\n", "1\n", 100, "x\n");
-    assert_file_refused(NO_OPTIONS, ":102: a LIRS trace");
+    assert_file_refused(OPTIONS("lirs", NULL), ":102: a LIRS trace");
 }
 
 int main(void)

@@ -1,0 +1,57 @@
+/* What the reader doubts or leaves out reaches the user. */
+#include "lib/test.h"
+
+#include "lib/temp_folder.h"
+#include "lib/whole_file.h"
+#include "tierbench/trace/builder.h"
+#include "tierbench/trace/caveats.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* `expected` is a part of the only sentence, or NULL if there must be none. */
+static void assert_tells(const char *text, const char *expected)
+{
+    char path[TEMP_FOLDER_PATH_BYTES + 16], error_text[512];
+    struct trace trace;
+    json_t *sentences = json_array();
+
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    whole_file_write_text(path, text);
+    assert_int_equal(
+        trace_load(path, &(struct trace_options){0}, &trace, error_text, sizeof(error_text)), 0);
+    trace_tell_caveats(&trace, sentences);
+    assert_int_equal(json_array_size(sentences), expected != NULL);
+    if (expected != NULL) {
+        assert_non_null(strstr(json_string_value(json_array_get(sentences, 0)), expected));
+    }
+    json_decref(sentences);
+    trace_close(&trace);
+}
+
+static void a_usual_trace_has_no_caveat(void **state)
+{
+    assert_tells("{user}:1 5 w\n{user}:2", NULL);
+}
+
+static void a_doubt_is_told_also_if_it_comes_with_the_last_line(void **state)
+{
+    assert_tells("1;a;5\n2;b;5\n", "read as a plain trace, but it looks like a table");
+    assert_tells("a 1\na 1\na 1\na 1\na 1\na 1\na 1\na 1\nb", "may be cut");
+}
+
+static void columns_that_are_left_out_are_told(void **state)
+{
+    assert_tells("key,op_count\na,2\n", "not used: op_count");
+    assert_tells("time,key,ttl\n1,a,5\n", "--ignore none");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_usual_trace_has_no_caveat),
+        cmocka_unit_test(a_doubt_is_told_also_if_it_comes_with_the_last_line),
+        cmocka_unit_test(columns_that_are_left_out_are_told),
+    };
+    return cmocka_run_group_tests(tests, temp_folder_set_up, temp_folder_tear_down);
+}
