@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "history/archive.h"
+#include "history/outcome_queue.h"
 #include "log/reader.h"
 
 #include <errno.h>
@@ -18,9 +19,6 @@
 /* Entries of one turn. */
 #define PIECE_BYTES   (1u << 20)
 #define PIECE_ENTRIES 256
-/* Outcomes of entries that are still to be read. Beyond, the history begins anew. Those that it can do
- * without may take half. */
-#define OUTCOMES_BYTES_MAX (32u << 20)
 /* An entry with an outcome becomes durable here within this time. The engine waits for that. */
 #define SYNC_MS 1000
 
@@ -31,14 +29,6 @@ struct news {
     uint64_t upto, applied, revision;
     bool begin; /* Begin anew, with an empty history, at `from` */
     struct history_place from;
-};
-
-/* The outcome of an entry, until the entry is read. */
-struct told_outcome {
-    struct told_outcome *next;
-    uint64_t index;
-    size_t bytes;
-    unsigned char outcome[];
 };
 
 struct history {
@@ -56,9 +46,8 @@ struct history {
     bool stopping, stopped;
     bool sync_soon;
     struct news told;
-    struct told_outcome *outcomes, **outcomes_end; /* By index */
-    size_t outcomes_bytes;
-    bool outcomes_lost; /* There were too many */
+    struct outcome_queue outcomes;
+    bool outcomes_lost; /* There were too many: the history begins anew */
     struct history_query *first, **end;
 
     /* Only for the thread */
@@ -178,29 +167,11 @@ static void begin_anew(struct history *history)
     settle(history, error);
 }
 
-/* Takes the entry's outcome, and frees those before it. NULL: it has none. */
-static struct told_outcome *outcome_take(struct history *history, uint64_t index)
-{
-    struct told_outcome *found = NULL;
-    pthread_mutex_lock(&history->mutex);
-    while (found == NULL && history->outcomes != NULL && history->outcomes->index <= index) {
-        struct told_outcome *first = history->outcomes;
-        history->outcomes = first->next;
-        history->outcomes_end = first->next == NULL ? &history->outcomes : history->outcomes_end;
-        history->outcomes_bytes -= sizeof(*first) + first->bytes;
-        if (first->index == index) {
-            found = first;
-        } else {
-            free(first);
-        }
-    }
-    pthread_mutex_unlock(&history->mutex);
-    return found;
-}
-
 static int entry_add(struct history *history, uint64_t index, const struct log_entry *entry)
 {
-    struct told_outcome *told = outcome_take(history, index);
+    pthread_mutex_lock(&history->mutex);
+    struct told_outcome *told = outcome_queue_take(&history->outcomes, index);
+    pthread_mutex_unlock(&history->mutex);
     if (told != NULL && history->unsynced == 0) {
         history->unsynced = index;
         history->unsynced_ms = clock_now_ms();
@@ -252,69 +223,7 @@ static void piece_read(struct history *history)
     settle(history, error);
 }
 
-/* ---- Queries ---- */
-
-static void authors_copy(const struct entry_change *change, struct history_version *version)
-{
-    _Static_assert(HISTORY_USER_BYTES_MAX == COMMAND_USER_BYTES_MAX, "every name fits");
-    version->author_len = change->author_len;
-    if (change->author_len > 0) {
-        memcpy(version->author, change->author, change->author_len);
-    }
-    if (change->signature.address != NULL) {
-        memcpy(version->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
-        memcpy(version->user, change->signature.user, change->signature.user_len);
-        version->user_len = change->signature.user_len;
-    }
-}
-
-static int version_add(void *context, const struct archive_change *change)
-{
-    struct history_query *query = context;
-    struct history_versions *found = &query->versions;
-    const struct command_op *op = &change->entry.op;
-    size_t bytes = op->value_len;
-    for (size_t i = 0; i < found->n; i++) {
-        bytes += found->versions[i].value_len;
-    }
-    if (found->n == query->n_max || (found->n > 0 && bytes > query->bytes_max)) {
-        found->more = true;
-        return 1;
-    }
-    void *value = malloc(op->value_len + 1);
-    struct history_version *grown =
-        realloc(found->versions, (found->n + 1) * sizeof(*found->versions));
-    found->versions = grown != NULL ? grown : found->versions;
-    if (value == NULL || grown == NULL) {
-        free(value);
-        return -ENOMEM;
-    }
-    if (op->value_len > 0) {
-        memcpy(value, op->value, op->value_len);
-    }
-    struct history_version *version = &found->versions[found->n++];
-    *version = (struct history_version){.revision = change->revision,
-                                        .time_ms = change->entry.time_ms,
-                                        .deleted = op->type == COMMAND_OP_DELETE,
-                                        .created = change->entry.put.created,
-                                        .version = change->entry.put.version,
-                                        .flags = op->flags,
-                                        .expires_ms = op->expires_ms,
-                                        .claims = change->entry.put.claims,
-                                        .value_len = op->value_len,
-                                        .value = value};
-    authors_copy(&change->entry, version);
-    return 0;
-}
-
-void history_versions_free(struct history_versions *versions)
-{
-    for (size_t i = 0; i < versions->n; i++) {
-        free(versions->versions[i].value);
-    }
-    free(versions->versions);
-    *versions = (struct history_versions){0};
-}
+/* ---- The thread ---- */
 
 static void answer(struct history *history, struct history_query *query)
 {
@@ -323,17 +232,13 @@ static void answer(struct history *history, struct history_query *query)
     if (error == 0 && query->changes != NULL) {
         error = history_changes_find(archive, query->changes, query->before);
     } else if (error == 0) {
-        query->versions.oldest = archive_begin(archive) + 1;
-        error = archive_versions(archive, query->key, query->key_len, query->before, version_add,
-                                 query);
+        error = history_versions_find(archive, query);
     }
     if (error != 0) {
         history_versions_free(&query->versions);
     }
     query->done(query, error);
 }
-
-/* ---- The thread ---- */
 
 /* Takes the first query that can be answered: the history has all that it must include. */
 static struct history_query *query_take(struct history *history)
@@ -444,17 +349,6 @@ static void *run(void *context)
 
 /* ---- What other threads call ---- */
 
-static void outcomes_free(struct history *history)
-{
-    for (struct told_outcome *at = history->outcomes, *next; at != NULL; at = next) {
-        next = at->next;
-        free(at);
-    }
-    history->outcomes = NULL;
-    history->outcomes_end = &history->outcomes;
-    history->outcomes_bytes = 0;
-}
-
 struct history *history_start(const struct history_options *options)
 {
     struct history *history = calloc(1, sizeof(*history));
@@ -465,7 +359,7 @@ struct history *history_start(const struct history_options *options)
     history->options.directory = strdup(options->directory);
     history->options.log_directory = strdup(options->log_directory);
     history->end = &history->first;
-    history->outcomes_end = &history->outcomes;
+    outcome_queue_init(&history->outcomes);
     pthread_mutex_init(&history->mutex, NULL);
     clock_condition_init(&history->changed);
     if (history->options.directory == NULL || history->options.log_directory == NULL ||
@@ -497,7 +391,7 @@ void history_stop(struct history *history)
 
 void history_free(struct history *history)
 {
-    outcomes_free(history);
+    outcome_queue_clear(&history->outcomes);
     free((char *)(uintptr_t)history->options.directory);
     free((char *)(uintptr_t)history->options.log_directory);
     pthread_mutex_destroy(&history->mutex);
@@ -545,18 +439,12 @@ void history_begin(struct history *history, const struct history_place *from)
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
                      bool needed)
 {
-    struct told_outcome *told = outcome != NULL ? malloc(sizeof(*told) + bytes) : NULL;
-    size_t bytes_max = needed ? OUTCOMES_BYTES_MAX : OUTCOMES_BYTES_MAX / 2;
+    struct told_outcome *told = outcome != NULL ? told_outcome_new(index, outcome, bytes) : NULL;
     pthread_mutex_lock(&history->mutex);
-    if (told != NULL && history->outcomes_bytes + sizeof(*told) + bytes <= bytes_max) {
-        *told = (struct told_outcome){.index = index, .bytes = bytes};
-        memcpy(told->outcome, outcome, bytes);
-        *history->outcomes_end = told;
-        history->outcomes_end = &told->next;
-        history->outcomes_bytes += sizeof(*told) + bytes;
+    if (told != NULL && outcome_queue_add(&history->outcomes, told, needed)) {
         told = NULL;
     } else if (needed) {
-        outcomes_free(history);
+        outcome_queue_clear(&history->outcomes);
         history->outcomes_lost = true;
         pthread_cond_signal(&history->changed);
     }
@@ -574,7 +462,7 @@ uint64_t history_needs(struct history *history)
         return unsynced;
     }
     pthread_mutex_lock(&history->mutex);
-    uint64_t first = history->outcomes != NULL ? history->outcomes->index : UINT64_MAX;
+    uint64_t first = outcome_queue_first_index(&history->outcomes);
     pthread_mutex_unlock(&history->mutex);
     return first;
 }

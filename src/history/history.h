@@ -97,5 +97,8 @@ void history_submit(struct history *history, struct history_query *query);
 /* changes.c: answers up to that revision. 0 or a negative errno number. */
 int history_changes_find(struct archive *archive, struct history_changes *changes,
                          uint64_t revision);
+/* versions.c: fills the query's `versions`. 0 or a negative errno number. The caller frees them, also
+ * after a failure. */
+int history_versions_find(struct archive *archive, struct history_query *query);
 
 #endif
