@@ -42,7 +42,8 @@ add_executable(write_load compare/write_load.c compare/writes.c)
 target_link_libraries(write_load PRIVATE benchlib)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
 target_link_libraries(watch_load PRIVATE benchlib)
-add_executable(tiers_load compare/tiers_load.c)
+file(GLOB tiers_load_sources CONFIGURE_DEPENDS compare/tiers_load/*.c)
+add_executable(tiers_load ${tiers_load_sources})
 target_link_libraries(tiers_load PRIVATE benchlib)
 
 # Debian's library comes without a file for pkg-config. If it is missing, the target does not build

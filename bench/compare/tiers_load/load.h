@@ -1,0 +1,71 @@
+/* One measurement of tiers_load: its settings, its engine, and the commands that can make it. Every
+ * function ends the program after an error. */
+#ifndef TIERKV_BENCH_TIERS_LOAD_LOAD_H
+#define TIERKV_BENCH_TIERS_LOAD_LOAD_H
+
+#include "tierbench/load/workload.h"
+
+#include <tiers/tiers.h>
+
+#define VALUE_BYTES_MAX (1u << 20)
+#define THREADS_MAX     64
+#define POLL_MS         100
+
+struct load {
+    struct tiers_options options;
+    uint64_t keys;
+    size_t value_bytes;
+    unsigned threads;
+    unsigned depth; /* For all threads together */
+    unsigned batch; /* Reads that a thread announces and begins together */
+    double seconds;
+    double warmup; /* Seconds of the same load before it */
+    double theta;  /* Zipf's law chooses the keys to read; 0: uniform */
+    struct zipf zipf;
+    struct tiers *tiers;
+};
+
+void die(const char *what, const char *why) __attribute__((noreturn));
+
+/* Inline, because each measured read calls it. */
+static inline void check_engine(int status, const char *what)
+{
+    if (status != 0) {
+        die(what, tiers_strerror(status));
+    }
+}
+
+void pause_ms(long ms);
+
+/* Opens `tiers` with `options`. */
+void load_open(struct load *load);
+struct tiers_stats load_stats(struct load *load);
+
+/* ---- write.c ---- */
+
+/* Puts all keys if `keep_every` is 0. Otherwise deletes all keys except each `keep_every`-th. */
+void load_apply_all(struct load *load, uint64_t keep_every);
+/* Writes all keys, waits until demotion has ended, and goes on like run_memory. */
+void run_fill(struct load *load);
+/* Prints the memory in use, and how many keys the tiers have. */
+void run_memory(struct load *load);
+/* Moves values from the warm to the cold tier, according to the budget in the options. */
+void run_demote(struct load *load);
+/* Deletes three of four values, so that their segments are compacted. */
+void run_compact(struct load *load);
+/* Prints how fast the engine writes to the cold tier while it is left alone. */
+void run_stay(struct load *load);
+
+/* ---- read.c ---- */
+
+/* Reads random keys on all threads for the given time. */
+void run_read(struct load *load);
+/* Reads keys that all fit in memory, with one thread and then with two. */
+void run_hot(struct load *load);
+
+/* ---- list.c ---- */
+
+/* Reads all keys in pages, again and again, for the given time. */
+void run_list(struct load *load);
+
+#endif
