@@ -189,9 +189,10 @@ foreach(source ${unit_sources})
 endforeach()
 add_dependencies(concurrent_tests without_io_uring)
 
-set(long_tests backup_test copied_test crash_test etcd_cluster_test fenced_test fitness_test forward_test founding_test full_disk_test
-               hosts_test io_uring_refused_test lease_test membership_test partition_test removed_test
-               strangers_test tierbench_replay_test tierbench_run_test tiers_test versions_test watch_test)
+set(long_tests backup_interrupted_test backup_refused_test backup_test copied_test crash_test etcd_cluster_test
+               fenced_test fitness_test forward_test founding_test full_disk_test hosts_test io_uring_refused_test
+               lease_test membership_test partition_test removed_test strangers_test tierbench_replay_test
+               tierbench_run_test tiers_test versions_test watch_test)
 # Integration tests start real tierkvd processes; the programs' paths come in by definition.
 file(GLOB integration_sources CONFIGURE_DEPENDS integration/*_test.c)
 if(TARGET tierkvd)
@@ -226,7 +227,7 @@ foreach(source ${integration_sources})
     set_property(TEST integration/${name} APPEND PROPERTY LABELS long)
   endif()
   # They keep their nodes under load.
-  if(name MATCHES "^(backup|crash|full_disk|history|hosts|memory|peers_tls|tiers|vanish|versions|watch)_test$")
+  if(name MATCHES "^(backup.*|crash|full_disk|history|hosts|memory|peers_tls|tiers|vanish|versions|watch)_test$")
     set_property(TEST integration/${name} PROPERTY PROCESSORS 2)
   endif()
   if(name MATCHES "crash")

@@ -1,0 +1,146 @@
+/* A backup or a restore that is killed goes on or begins again, and is never half done. */
+#include "backup_fixture.h"
+
+#include "lib/http.h"
+#include "lib/whole_file.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* Kills `tierkv backup` in the middle. Returns what it has written. On a busy machine it may be done
+ * before that: then it is run again. */
+static off_t backup_interrupt(const struct cluster *cluster)
+{
+    char partial[sizeof(file) + 16], log[sizeof(file) + 16];
+    snprintf(partial, sizeof(partial), "%s.partial", file);
+    snprintf(log, sizeof(log), "%s.log", file);
+    for (int i = 0; i < 20; i++) {
+        pid_t pid =
+            process_start((const char *const[]){TIERKV_PATH, "-e", cluster_endpoints(cluster),
+                                                "backup", file, NULL},
+                          log);
+        while (size_of(partial) < 4 << 20 && size_of(file) == 0) {
+            usleep(200);
+        }
+        kill(pid, SIGKILL);
+        process_wait(pid, 60000);
+        if (size_of(file) == 0) {
+            return size_of(partial);
+        }
+        assert_int_equal(unlink(file), 0);
+    }
+    fail_msg("it is always done before it is killed");
+    return 0;
+}
+
+static void an_interrupted_backup_goes_on_with_the_same_state(void **state)
+{
+    static const char *const flags[] = {"--warm-bytes=4MiB", NULL}; /* Cold values, too */
+    struct cluster *cluster = cluster_start(1, flags);
+    fill(cluster);
+    uint64_t revision = cluster_status_number(cluster, 0, "revision");
+    off_t written = backup_interrupt(cluster);
+    assert_true(written < 30 << 20);
+    TIERKV(0, "revision", cluster, "put", "later", "x");
+    TIERKV(0, "revision", cluster, "backup", file);
+    assert_int_equal(revision_of_backup(cluster), revision);
+    struct cluster *restored = cluster_restore(1);
+    TIERKV(0, "", restored, "get", "large/29", "-o", "json");
+    TIERKV(1, "no such key", restored, "get", "later");
+    cluster_stop(restored);
+    cluster_stop(cluster);
+}
+
+static void a_backup_whose_snapshot_is_gone_begins_again(void **state)
+{
+    static const char *const flags[] = {"--backup-keep=0", NULL};
+    struct cluster *cluster = cluster_start(1, flags);
+    fill(cluster);
+    backup_interrupt(cluster);
+    TIERKV(0, "revision", cluster, "put", "later", "x");
+    test_sleep_ms(1500);
+    TIERKV(0, "begins again", cluster, "backup", file);
+    assert_int_equal(revision_of_backup(cluster), cluster_status_number(cluster, 0, "revision"));
+    cluster_stop(cluster);
+}
+
+static void a_client_that_vanishes_does_not_keep_others_out(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    fill(cluster);
+    for (int i = 0; i < 4; i++) {
+        char partial[sizeof(file) + 16];
+        backup_interrupt(cluster);
+        snprintf(partial, sizeof(partial), "%s.partial", file);
+        assert_int_equal(unlink(partial), 0);
+    }
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+}
+
+/* A node that is killed at any time after its start; with `mark`, soon after that file exists. */
+static void restore_interrupt(struct random *random, const char *mark)
+{
+    char restore[sizeof(file) + 16], log[sizeof(file) + 16];
+    snprintf(restore, sizeof(restore), "--restore=%s", file);
+    snprintf(log, sizeof(log), "%s.log", directory);
+    pid_t pid = process_start(
+        (const char *const[]){TIERKVD_PATH, "--data-dir", directory, "--http-listen=127.0.0.1:0",
+                              "--raft-listen=127.0.0.1:0", "--node-id=n0", restore, NULL},
+        log);
+    for (int i = 0; mark != NULL && size_of(mark) <= 0 && i < 50000; i++) {
+        usleep(100);
+    }
+    usleep((useconds_t)random_below(random, mark != NULL ? 1000 : 150000));
+    kill(pid, SIGKILL);
+    process_wait(pid, 60000);
+}
+
+static void a_restore_that_is_killed_begins_again_and_is_never_half(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    struct random random = random_new();
+    char mark[sizeof(directory) + 16], restore[sizeof(file) + 16];
+    int halves = 0;
+    fill(cluster);
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+    snprintf(mark, sizeof(mark), "%s/restore", directory);
+    snprintf(restore, sizeof(restore), "--restore=%s", file);
+    for (int i = 0; i < 25; i++) {
+        restore_interrupt(&random, i % 2 == 0 ? mark : NULL);
+        size_t n = 0;
+        char *text = size_of(mark) > 0 ? whole_file_read(mark, &n) : NULL;
+        if (text != NULL && strstr(text, "begun") != NULL) {
+            halves++;
+            REFUSED("its restore was interrupted", "--heartbeat=100ms");
+        }
+        free(text);
+    }
+    print_message("%d of 25 restores were half done\n", halves);
+    assert_true(halves > 0);
+    struct cluster *restored = cluster_new(1, NULL);
+    char flag[sizeof(directory) + 32];
+    snprintf(flag, sizeof(flag), "--data-dir=%s", directory);
+    cluster_node_flag(restored, 0, flag);
+    cluster_node_flag(restored, 0, restore);
+    cluster_node_run(restored, 0);
+    for (int i = 0; i < 30; i++) {
+        char key[32];
+        snprintf(key, sizeof(key), "large/%d", i);
+        TIERKV(0, "", restored, "get", key, "-o", "json");
+    }
+    cluster_stop(restored);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(an_interrupted_backup_goes_on_with_the_same_state),
+        TEST(a_backup_whose_snapshot_is_gone_begins_again),
+        TEST(a_client_that_vanishes_does_not_keep_others_out),
+        TEST(a_restore_that_is_killed_begins_again_and_is_never_half),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,121 @@
+/* A backup or a restore that cannot be done names the cause, and leaves files as they were. */
+#include "backup_fixture.h"
+
+#include "lib/whole_file.h"
+
+#include <dirent.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static void expect_no_trace(void)
+{
+    assert_int_equal(access(directory, F_OK), -1);
+}
+
+static void what_is_no_whole_backup_is_refused_by_cause_and_leaves_nothing(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    char restore[sizeof(file) + 16];
+    fill(cluster);
+    TIERKV(0, "revision", cluster, "backup", file);
+    snprintf(restore, sizeof(restore), "--restore=%s", file);
+    off_t whole = size_of(file);
+    assert_int_equal(truncate(file, whole - 10), 0);
+    TIERKV(6, "is cut off after", cluster, "backup", "--check", file);
+    REFUSED("is cut off after", restore);
+    expect_no_trace();
+    FILE *out = fopen(file, "r+e");
+    assert_non_null(out);
+    fseek(out, whole / 2, SEEK_SET);
+    fputs("something else", out);
+    fclose(out);
+    TIERKV(6, "is damaged after", cluster, "backup", "--check", file);
+    REFUSED("is damaged after", restore);
+    expect_no_trace();
+    out = fopen(file, "r+e");
+    fseek(out, 8, SEEK_SET);
+    fputc(9, out);
+    fclose(out);
+    REFUSED("later release", restore);
+    static const char program[] = "--restore=" TIERKV_PATH;
+    REFUSED("is not a backup of TierKV", program);
+    REFUSED("No such file", "--restore=/nowhere");
+    expect(2, "give only one of them",
+           (const char *const[]){TIERKVD_PATH, "--data-dir", directory, restore, "--join",
+                                 cluster_address(cluster, 0), NULL});
+    expect_no_trace();
+    cluster_stop(cluster);
+}
+
+static void a_backup_takes_the_place_of_regular_files_only(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    struct stat status;
+    char partial[sizeof(file) + 16];
+    (void)state;
+    snprintf(partial, sizeof(partial), "%s.partial", file);
+    assert_int_equal(mkfifo(file, 0600), 0);
+    TIERKV(6, "is no regular file", cluster, "backup", file);
+    assert_int_equal(lstat(file, &status), 0);
+    assert_true(S_ISFIFO(status.st_mode));
+    assert_int_equal(access(partial, F_OK), -1);
+    assert_int_equal(unlink(file), 0);
+    TIERKV(6, "is no regular file", cluster, "backup", temp_folder);
+    whole_file_write_text(file, "older");
+    TIERKV(0, "revision", cluster, "backup", file);
+    TIERKV(0, "complete", cluster, "backup", "--check", file);
+    cluster_stop(cluster);
+}
+
+static void a_directory_that_is_in_use_is_not_touched(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    char restore[sizeof(file) + 16];
+    TIERKV(0, "revision", cluster, "put", "kept", "x");
+    TIERKV(0, "revision", cluster, "backup", file);
+    snprintf(restore, sizeof(restore), "--restore=%s", file);
+    snprintf(directory, sizeof(directory), "%s", cluster_directory(cluster, 0));
+    REFUSED("is in use by another process", restore);
+    cluster_node_stop(cluster, 0);
+    REFUSED("belongs to a node already", restore);
+    cluster_node_run(cluster, 0);
+    TIERKV(0, "x", cluster, "get", "kept");
+    cluster_stop(cluster);
+}
+
+/* A limit on the size of files stands for a full disk. */
+static void a_full_disk_ends_backup_and_restore_and_leaves_nothing(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    char command[4096];
+    fill(cluster);
+    snprintf(command, sizeof(command),
+             "trap '' XFSZ; ulimit -f 8000; exec " TIERKV_PATH " -e %s backup %s",
+             cluster_endpoints(cluster), file);
+    expect(6, "cannot be written: File too large",
+           (const char *const[]){"/bin/sh", "-c", command, NULL});
+    struct dirent **names = NULL;
+    assert_int_equal(scandir(temp_folder, &names, NULL, NULL), 2); /* . and .. */
+    free(names[0]);
+    free(names[1]);
+    free(names);
+    TIERKV(0, "revision", cluster, "backup", file);
+    snprintf(command, sizeof(command),
+             "ulimit -f 8000; exec " TIERKVD_PATH
+             " --data-dir %s --http-listen 127.0.0.1:0 --raft-listen 127.0.0.1:0 --restore %s",
+             directory, file);
+    expect(1, "cannot be restored", (const char *const[]){"/bin/sh", "-c", command, NULL});
+    expect_no_trace();
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(what_is_no_whole_backup_is_refused_by_cause_and_leaves_nothing),
+        TEST(a_backup_takes_the_place_of_regular_files_only),
+        TEST(a_directory_that_is_in_use_is_not_touched),
+        TEST(a_full_disk_ends_backup_and_restore_and_leaves_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
