@@ -18,6 +18,8 @@
 #define NODES 3
 /* The values of the load have this text, and so have those of put(). */
 #define IN_VALUES "abcdefghijklmnopqrstuvwxyz"
+/* More than the messages that can wait for one peer: 16 MiB and one further message (docs/raft.md). */
+#define BEYOND_QUEUE_BYTES (18u << 20)
 
 static const char *former_program;
 
@@ -98,7 +100,8 @@ static void put(const struct story *story, size_t node, const char *value)
     WAIT_UNTIL(http_status(request) == 200);
 }
 
-/* Keeps the node away until no other has the log that it lacks. */
+/* Keeps the node away until no other has the log that it lacks. Messages that wait for its connection
+ * outlast the log, so the node must lack more than they can hold. */
 static void state_transfer_force(struct story *story, size_t node, const char *mode)
 {
     static char value[256 << 10];
@@ -109,15 +112,15 @@ static void state_transfer_force(struct story *story, size_t node, const char *m
     const size_t n_received = cluster_logged(cluster, node, "state received");
     cluster_node_stop(cluster, node);
     const size_t leader = cluster_wait_leader(cluster);
+    for (size_t bytes = 0; bytes < BEYOND_QUEUE_BYTES; bytes += sizeof(value)) {
+        put(story, leader, value);
+    }
     const uint64_t missed = cluster_status_number(cluster, leader, "applied_index") + 2;
     for (size_t i = 0; i < NODES; i++) {
         WAIT_UNTIL(i == node ||
                    (put(story, leader, value),
                     cluster_status_number(cluster, i, "raft.first_log_index") > missed));
     }
-    /* A message waits a second for a connection. It would bring the node what it lacks. */
-    test_sleep_ms(1500);
-    put(story, leader, value);
     flag_add(cluster, node, "tls-peers", mode);
     load_resume(story->load);
     cluster_node_start(cluster, node);
