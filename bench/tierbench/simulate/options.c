@@ -86,6 +86,7 @@ static int add_policy_named(struct simulate_options *options, const char *name)
     const struct policy_type *type = policy_find(name);
 
     options->policies_chosen = true;
+    options->ensemble_named |= strcmp(name, ENSEMBLE) == 0;
     for (size_t i = 0; all && policy_at(i) != NULL; i++) {
         if (add_policy(options, policy_at(i)->name, policy_at(i)) != 0) {
             return -1;
@@ -271,6 +272,19 @@ static void derive_unit(struct simulate_options *options)
     }
 }
 
+/* Programs written for release 0.1.0 look for `auto` among the rows of all policies. */
+static void derive_ensemble_name(struct simulate_options *options)
+{
+    if (options->format == SIMULATE_TABLE || options->ensemble_named) {
+        return;
+    }
+    for (size_t i = 0; i < options->n_policies; i++) {
+        if (options->policies[i].type == &policy_auto) {
+            options->policies[i].name = policy_auto.name;
+        }
+    }
+}
+
 static int derive_fields(struct simulate_options *options, int argc, char **argv)
 {
     int arguments = argc - optind;
@@ -286,6 +300,7 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
         add_policy_named(options, "all") != 0) {
         return -1;
     }
+    derive_ensemble_name(options);
     if (!options->unit_given) {
         derive_unit(options);
     }

@@ -36,6 +36,7 @@ struct simulate_options {
     struct simulate_policy policies[SIMULATE_POLICIES_MAX];
     size_t n_policies;
     bool policies_chosen; /* Else all built-in ones run */
+    bool ensemble_named;  /* By that name, and not only as a part of `all` */
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     bool capacities_given;

@@ -69,25 +69,29 @@ static void csv_and_json_tell_the_same(void **state)
     process_result_free(&json);
 }
 
-static void the_alias_of_the_ensemble_keeps_its_name_in_reports(void **state)
+static void the_ensemble_is_auto_for_programs_that_do_not_name_it(void **state)
 {
     struct process_result all = simulate(TRACE_GENERATE, "--capacities=10", "--format=csv", NULL);
-    struct process_result alias = simulate(TRACE_GENERATE, "--capacities=10", "--format=csv",
-                                           "--policies=auto,ensemble", NULL);
+    struct process_result named = simulate(TRACE_GENERATE, "--capacities=10", "--format=csv",
+                                           "--policies=ensemble,auto", NULL);
+    struct process_result table = simulate(TRACE_GENERATE, "--capacities=10", NULL);
     struct process_result help = simulate("--help", NULL);
 
     assert_succeeded(&all);
-    assert_succeeded(&alias);
+    assert_succeeded(&named);
+    assert_succeeded(&table);
     assert_succeeded(&help);
-    assert_null(strstr(all.output, "auto"));
+    assert_null(strstr(table.output, "auto"));
+    assert_non_null(strstr(table.output, " ensemble\n"));
     assert_null(strstr(help.output, "auto"));
     assert_non_null(strstr(help.output, " ensemble\n"));
-    const char *row = strstr(all.output, "\nensemble,"), *same = strstr(alias.output, "\nauto,");
+    const char *row = strstr(all.output, "\nauto,"), *same = strstr(named.output, "\nensemble,");
     assert_non_null(row);
     assert_non_null(same);
     assert_string_equal(strchr(row, ','), strchr(same, ','));
     process_result_free(&all);
-    process_result_free(&alias);
+    process_result_free(&named);
+    process_result_free(&table);
     process_result_free(&help);
 }
 
@@ -218,7 +222,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(csv_and_json_tell_the_same),
-        cmocka_unit_test(the_alias_of_the_ensemble_keeps_its_name_in_reports),
+        cmocka_unit_test(the_ensemble_is_auto_for_programs_that_do_not_name_it),
         cmocka_unit_test(a_table_goes_to_a_file),
         cmocka_unit_test(a_plot_has_a_curve_for_each_policy),
         cmocka_unit_test(without_gnuplot_a_plot_is_refused_by_name),
