@@ -232,6 +232,27 @@ static void mistakes_are_told_before_a_node_is_asked(void **state)
     }
 }
 
+static void the_findings_name_keys_that_were_not_loaded_and_gaps_of_the_trace(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    char path[TEMP_FOLDER_PATH_BYTES + 16];
+
+    snprintf(path, sizeof(path), "%s/trace", temp_folder);
+    whole_file_write_text(path, "# tierkv access trace 1 sample=1\ntime_us,key,size,op,ttl\n"
+                                "# lost 7 requests\n1,00000000000000aa,20,r,0\n");
+    struct process_result result = process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http",
+                                                    cluster_address(cluster, 0), "--load=0",
+                                                    "--requests=1", "--in-flight=1", path, NULL);
+    if (strstr(result.output, "because --load 0 did not write them") == NULL ||
+        strstr(result.output, "The trace is not complete") == NULL ||
+        strstr(result.output, "1 of 1 request failed") == NULL ||
+        strstr(result.output, "1 thread, 1 request in flight") == NULL) {
+        fail_msg("%s%s", result.errors, result.output);
+    }
+    process_result_free(&result);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, temp_folder_set_up, tear_down)
@@ -243,6 +264,7 @@ int main(void)
         TEST(a_signal_keeps_the_finished_rounds_and_a_part_of_a_trace_is_named),
         TEST(with_a_speed_latency_counts_from_the_planned_time),
         TEST(mistakes_are_told_before_a_node_is_asked),
+        TEST(the_findings_name_keys_that_were_not_loaded_and_gaps_of_the_trace),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

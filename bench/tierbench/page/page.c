@@ -47,7 +47,7 @@ static bool is_other_data(const char *path, const struct stat *status)
     const char *dot = strrchr(path, '.');
 
     if (!S_ISREG(status->st_mode) || status->st_size == 0 ||
-        (dot != NULL && strncasecmp(dot, ".htm", strlen(".htm")) == 0)) {
+        (dot != NULL && (strcasecmp(dot, ".html") == 0 || strcasecmp(dot, ".htm") == 0))) {
         return false;
     }
     FILE *file = fopen(path, "re");

@@ -4,6 +4,7 @@
 #include "tierbench/base/ranking.h"
 #include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
+#include "tierbench/trace/caveats.h"
 
 #include <inttypes.h>
 
@@ -37,7 +38,9 @@ json_t *replay_report_findings(const struct replay_report *report)
                     text_count(report->options->rounds, "whole round").text);
     }
     ranking_tell(findings, &cluster, 1, report->options->rounds);
-    source_tell_coverage(findings, report->trace_requests, report->sent_least, report->sent_most);
+    source_tell_coverage(findings, report->trace->n_requests, report->sent_least,
+                         report->sent_most);
+    trace_tell_caveats(report->trace, findings);
     return findings;
 }
 

@@ -234,7 +234,7 @@ static int run_replay(const struct replay_options *options, struct source *sourc
     }
     report->options = options;
     report->keys = source->keys;
-    report->trace_requests = source->trace.n_requests;
+    report->trace = &source->trace;
     /* Another generated trace has other keys, which only a new load brings. */
     report->same_requests = options->source.trace != NULL ||
                             (source->from_trace && options->load == 0 && options->rounds > 1);

@@ -13,7 +13,7 @@ struct replay_report {
     bool same_requests;             /* In each round */
     uint64_t seed;                  /* Else: that of the first round */
     bool interrupted;               /* `options` has only the rounds that were finished */
-    uint64_t trace_requests;        /* 0 without a trace */
+    const struct trace *trace;      /* All zeros if the load has none */
     uint64_t sent_least, sent_most; /* In a round */
     double silence_seconds;         /* Longest time without a good answer */
     struct replay_counts counts;

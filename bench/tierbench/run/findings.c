@@ -5,6 +5,7 @@
 #include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
 #include "tierbench/run/advice.h"
+#include "tierbench/trace/caveats.h"
 
 #include <assert.h>
 
@@ -34,9 +35,8 @@ static void tell_extent(json_t *findings, const struct run_report *report)
                         text_count(outcome->n_rounds, "round").text);
         }
     }
-    if (report->trace_requests > 0) {
-        source_tell_coverage(findings, report->trace_requests, least, most);
-    }
+    source_tell_coverage(findings, report->trace->n_requests, least, most);
+    trace_tell_caveats(report->trace, findings);
 }
 
 json_t *run_report_findings(const struct run_report *report)

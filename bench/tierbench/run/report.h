@@ -8,7 +8,7 @@ struct run_report {
     const struct run_options *options;
     const char *load; /* One line that describes it */
     uint64_t keys;
-    uint64_t trace_requests;             /* 0 without a trace */
+    const struct trace *trace;           /* All zeros if the load has none */
     uint64_t rounds_asked;               /* After an interruption, options->rounds is less */
     bool same_requests;                  /* In each round */
     uint64_t seed;                       /* Else: that of the first round */

@@ -262,7 +262,7 @@ static int run_rounds(struct rounds *rounds, struct run_outcome *outcomes)
     struct run_report report = {.options = &options,
                                 .load = load,
                                 .keys = source->keys,
-                                .trace_requests = source->from_trace ? source->trace.n_requests : 0,
+                                .trace = &source->trace,
                                 .rounds_asked = options.rounds,
                                 .same_requests = options.source.trace != NULL,
                                 .seed = source_seed(source, &options.source),

@@ -73,12 +73,18 @@ static void add_capacity(struct study *study, const struct simulate_capacity *as
 static int choose_capacities(struct study *study)
 {
     const struct simulate_options *options = study->options;
+    bool sizeless = options->by_bytes && study->trace.unique_bytes == 0;
 
-    if (options->by_bytes && study->trace.unique_bytes == 0) {
+    if (sizeless) {
         fprintf(stderr, "tierbench: all sizes in the trace are 0; use --by objects\n");
     }
     for (size_t i = 0; i < options->n_capacities; i++) {
-        add_capacity(study, &options->capacities[i]);
+        if (!sizeless || options->capacities[i].share == 0) {
+            add_capacity(study, &options->capacities[i]);
+        }
+    }
+    if (study->n_capacities == 0 && sizeless) {
+        return -1;
     }
     if (study->n_capacities == 0 && !options->capacities_given) {
         add_capacity(study, &(struct simulate_capacity){.absolute = 0, .share = 1});
@@ -166,6 +172,10 @@ static int simulate_round(struct study *study, size_t round, const struct trace 
         add_result(&study->cells[i], round, &jobs[i].result);
     }
     free(jobs);
+    if (error == 0 && study->cells[0].sum.accesses == 0) {
+        fprintf(stderr, "tierbench: --warmup takes all reads and writes of the trace\n");
+        return -1;
+    }
     return error == 0 || error == -ECANCELED ? error : tell_error(study, error);
 }
 

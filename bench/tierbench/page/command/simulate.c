@@ -217,9 +217,10 @@ static void draw_course(struct page *page, const struct grid *grid)
     }
     axis_include(&chart->x, 0);
     text_format(explanation, sizeof(explanation),
-                "At %s. Each point covers the requests since the point before it. The cache "
-                "begins empty.",
-                capacity_text(grid, c).text);
+                "At %s. Each point covers the requests since the point before it. %s",
+                capacity_text(grid, c).text,
+                member_number(grid->root, "warmup_requests") > 0 ? "The warm-up is left out."
+                                                                 : "The cache begins empty.");
     lines_figure(page, chart, "Miss ratio over the course of the trace", explanation);
     free(chart);
 }

@@ -231,6 +231,21 @@ static void one_of_a_kind_has_no_plural(void **state)
     assert_rows(results, results, "lru at 1 object miss_ratio equal;", "in 1 of 1 figure.");
 }
 
+static void other_rules_of_a_simulation_are_named(void **state)
+{
+#define RULED(members)                                                                             \
+    "{'trace':'t','unit':'objects'," members ",'results':[" MISSES("lru", "5", "0.5") "]}"
+    struct process_result result = compare(
+        RULED("'ignored':'ttl','warmup_requests':0,'keys':8,'unique_bytes':8"),
+        RULED("'ignored':'none','warmup_requests':7,'keys':9,'unique_bytes':9"), "--format=json");
+
+    assert_contains(result.output, "the setting --ignore differs");
+    assert_contains(result.output, "the warm-up differs: 0 in A, 7 in B");
+    assert_contains(result.output, "the number of keys differs");
+    assert_contains(result.output, "the number of bytes differs");
+    process_result_free(&result);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, temp_folder_set_up, temp_folder_tear_down)
@@ -245,6 +260,7 @@ int main(void)
         TEST(a_file_that_cannot_be_compared_is_named_with_the_cause),
         TEST(the_page_comes_beside_the_table),
         TEST(one_of_a_kind_has_no_plural),
+        TEST(other_rules_of_a_simulation_are_named),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

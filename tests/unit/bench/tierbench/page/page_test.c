@@ -5,6 +5,7 @@
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/whole_file.h"
+#include "tierbench/page/chart/svg.h"
 #include "tierbench/page/page.h"
 
 #include <fcntl.h>
@@ -16,8 +17,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TIMEOUT_MS 120000
-#define PATH_BYTES (TEMP_FOLDER_PATH_BYTES + 32)
+#define TIMEOUT_MS        120000
+#define BUILT_IN_POLICIES 9
+#define PATH_BYTES        (TEMP_FOLDER_PATH_BYTES + 32)
 
 /* JSON with ' for ". */
 #define INTERVAL "{'mean':0.5,'low':0.4,'high':0.6,'values':[0.45,0.55]}"
@@ -204,6 +206,15 @@ static void the_page_says_what_its_numbers_are(void **state)
     "{'policies':[{'series':[{'seconds':1}],'intervals':{'reads_per_second':{'mean':1,'values':["  \
     "0,2]},'share_hot':{'mean':0.5,'values':[0.5]}}}]}"
     assert_page_has(LATE_READS, "No tier answered a read in the first round");
+    assert_page_has(LATE_READS, "data-value=\"1\">1<td data-value=\"\">");
+    assert_page_has(LATE_READS, "data-value=\"2\">2<td data-value=\"0.5\">");
+    assert_page_has(samples[2], "Answers, as means of the rounds");
+    assert_page_has(samples[1], "Calls per round");
+    assert_page_has("{'policies':[{'splits':{'cheapest':" SPLIT("1") ",'sample_share':0.5}}]}",
+                    "not only for the sample");
+    assert_page_has(samples[0], "The cache begins empty.");
+    assert_page_has("{'warmup_requests':2,'parts':[5,10],'results':[" RESULT("lru", "1") "]}",
+                    "The warm-up is left out.");
 }
 
 static void assert_refused(const char *results, const char *page, const char *message)
@@ -237,6 +248,52 @@ static void the_command_names_what_is_wrong_with_saved_results(void **state)
     assert_int_equal(access(page, F_OK), -1);
 }
 
+static void an_interval_that_would_flatten_the_figure_is_left_out(void **state)
+{
+    const char *wide = "{'rows':[{'figure':'cost','verdict':'noise','a':" INTERVAL
+                       ",'difference':{'mean':0.1,'low':-50,'high':50}}]}";
+
+    assert_page_has(wide, ", noise *");
+    assert_page_has(wide, "too wide to draw");
+    assert_page_has(wide, "1 of 1 figure<");
+    assert_page_has(samples[3], "Filled marks are real differences.<");
+}
+
+static void all_names_of_a_file_get_the_page(void **state)
+{
+    json_t *results = parse(samples[0]);
+    char path[PATH_BYTES], other[PATH_BYTES];
+    struct stat status;
+
+    whole_file_write_text(in_folder(path, "page.html"), "old");
+    assert_int_equal(link(path, in_folder(other, "other.html")), 0);
+    assert_int_equal(page_write(results, path), 0);
+    assert_true(stat(other, &status) == 0 && status.st_size > 4096);
+    json_decref(results);
+}
+
+static void only_a_page_may_be_overwritten(void **state)
+{
+    char path[PATH_BYTES];
+
+    assert_int_equal(mkdir(in_folder(path, "site.html"), 0700), 0);
+    whole_file_write_text(in_folder(path, "site.html/trace"), "a\n");
+    assert_int_equal(page_check(path), -1);
+    whole_file_write_text(path, "<!DOCTYPE html>");
+    assert_int_equal(page_check(path), 0);
+    whole_file_write_text(in_folder(path, "PAGE.HTM"), "a\n");
+    assert_int_equal(page_check(path), 0);
+}
+
+static void each_built_in_policy_has_a_mark_of_its_own(void **state)
+{
+    for (size_t i = 0; i < BUILT_IN_POLICIES; i++) {
+        for (size_t j = 0; j < i; j++) {
+            assert_int_not_equal(svg_style_of(i).shape, svg_style_of(j).shape);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -246,6 +303,10 @@ int main(void)
         IN_FOLDER(a_page_replaces_the_old_one_whole_or_not_at_all),
         IN_FOLDER(the_page_says_what_its_numbers_are),
         IN_FOLDER(the_command_names_what_is_wrong_with_saved_results),
+        IN_FOLDER(an_interval_that_would_flatten_the_figure_is_left_out),
+        IN_FOLDER(all_names_of_a_file_get_the_page),
+        IN_FOLDER(only_a_page_may_be_overwritten),
+        IN_FOLDER(each_built_in_policy_has_a_mark_of_its_own),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

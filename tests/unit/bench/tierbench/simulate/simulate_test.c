@@ -218,6 +218,39 @@ static void one_of_a_kind_has_no_plural(void **state)
     process_result_free(&result);
 }
 
+static void assert_refused(struct process_result result, const char *told)
+{
+    assert_string_equal(result.errors, told);
+    assert_int_equal(result.status, 1);
+    process_result_free(&result);
+}
+
+static void a_warm_up_must_leave_an_access(void **state)
+{
+    char path[TEMP_FOLDER_PATH_BYTES + 16];
+
+    path_of("deletes", path, sizeof(path));
+    whole_file_write_text(path, "a 1 r\nb 1 d\n");
+    assert_refused(simulate(path, "--capacities=1", "--warmup=1", NULL),
+                   "tierbench: --warmup takes all reads and writes of the trace\n");
+    assert_refused(simulate(path, "--capacities=1", "--warmup=2", NULL),
+                   "tierbench: --warmup takes the whole trace of 2 requests\n");
+}
+
+static void sizes_of_zero_give_no_figures_by_bytes(void **state)
+{
+    char path[TEMP_FOLDER_PATH_BYTES + 16];
+
+    path_of("zeros", path, sizeof(path));
+    whole_file_write_text(path, "a 0\nb 0\n");
+    assert_refused(simulate(path, "--by=bytes", NULL),
+                   "tierbench: all sizes in the trace are 0; use --by objects\n");
+    struct process_result result = simulate(path, "--capacities=1", NULL);
+    assert_succeeded(&result);
+    assert_null(strstr(result.output, "by bytes"));
+    process_result_free(&result);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -229,6 +262,8 @@ int main(void)
         cmocka_unit_test(a_capacity_of_less_than_one_is_left_out),
         cmocka_unit_test(mistakes_are_told_in_one_line),
         cmocka_unit_test(one_of_a_kind_has_no_plural),
+        cmocka_unit_test(a_warm_up_must_leave_an_access),
+        cmocka_unit_test(sizes_of_zero_give_no_figures_by_bytes),
     };
     return cmocka_run_group_tests(tests, temp_folder_set_up, temp_folder_tear_down);
 }

@@ -154,6 +154,8 @@ static void a_warm_up_is_not_counted(void **state)
     simulate(path, "--policies=lru,slru", "--capacities=3", "--warmup=3");
     assert_int_equal(count_of("accesses"), 1);
     assert_says("findings", "slru did not admit objects");
+    assert_int_equal(json_integer_value(json_object_get(results, "warmup_requests")), 3);
+    assert_string_equal(json_string_value(json_object_get(results, "ignored")), "deletes,resizes");
 }
 
 static void no_report_replaces_the_trace_or_another_report(void **state)
@@ -203,6 +205,8 @@ static void capacities_are_scaled_to_a_sample_of_the_keys(void **state)
     assert_int_equal(json_integer_value(member_of(1, "capacity")), 200);
     assert_int_equal(json_integer_value(member_of(1, "misses")), 2);
     assert_says("findings", "The trace is not complete");
+    assert_says("notes", "[\"The trace follows 1 %");
+    assert_says("notes", "The figures are estimates");
 }
 
 static void a_capacity_beyond_the_trace_is_named(void **state)
@@ -263,6 +267,14 @@ static void a_long_pipe_of_distinct_keys_takes_bounded_memory(void **state)
     assert_in_range(usage.ru_maxrss, 1, 120 * 1024);
 }
 
+static void at_most_five_capacities_get_a_finding(void **state)
+{
+    simulate(ZIPF, "--policies=lru", "--capacities=1,2,3,4,5,6,7,8,1000");
+    assert_int_equal(json_array_size(json_object_get(results, "findings")), 5);
+    assert_says("findings", "[\"At 1 object (");
+    assert_says("findings", "At 1,000 objects (");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +291,7 @@ int main(void)
         cmocka_unit_test(each_round_is_the_run_with_its_seed),
         cmocka_unit_test(a_lead_is_told_from_noise),
         cmocka_unit_test(a_long_pipe_of_distinct_keys_takes_bounded_memory),
+        cmocka_unit_test(at_most_five_capacities_get_a_finding),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
