@@ -37,8 +37,8 @@ json_t *results_unless(int error, json_t *value);
 /* Appends a sentence to a JSON array, such as "findings". Cuts it at 1,000 bytes. */
 __attribute__((format(printf, 2, 3))) void results_say(json_t *sentences, const char *format, ...);
 
-/* If a signal left fewer `whole` rounds than were `asked` for, the first function appends a sentence
- * to a JSON array, and the second prints a line on stderr. */
+/* If a signal left fewer `whole` rounds than were `asked` for, the first function appends a
+ * sentence to a JSON array, and the second prints a line on stderr. */
 void results_tell_interruption(json_t *findings, size_t whole, size_t asked);
 void results_warn_of_interruption(size_t whole, size_t asked);
 

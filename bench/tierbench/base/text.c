@@ -96,7 +96,7 @@ char *text_utf8(const char *text)
 
 struct text_count text_count(uint64_t n, const char *noun)
 {
-    struct text_count count;
+    struct text_count count = {{0}};
     int length = (int)strlen(noun);
     const char *ending = n == 1 ? "" : noun[length - 1] == 's' ? "es" : "s";
 

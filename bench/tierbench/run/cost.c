@@ -2,8 +2,9 @@
  * warm tier comes from the keys with the most reads per byte. The curve of the hot tier comes from
  * simulations of the policy with several capacities.
  *
- * The first half of the sample fills the tiers, and only the reads of the second half count. The sample cannot
- * fill a tier that is larger than its keys, so that a curve goes straight to its end from there. */
+ * The first half of the sample fills the tiers, and only the reads of the second half count. The
+ * sample cannot fill a tier that is larger than its keys, so that a curve goes straight to its end
+ * from there. */
 #include "tierbench/run/cost.h"
 
 #include "tierbench/simulate/simulator.h"

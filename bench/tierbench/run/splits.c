@@ -1,7 +1,7 @@
 /* See splits.h. tiers_cost() knows only bytes of values, a simulated hot tier, and a warm tier with
- * the most popular values. The run corrects all three: it tells how much SSD a value takes, how much
- * memory the engine needs for the hits of the simulation, and how near it came to that choice of
- * values.
+ * the most popular values. The run corrects all three: it tells how much SSD a value takes, how
+ * much memory the engine needs for the hits of the simulation, and how near it came to that choice
+ * of values.
  *
  * The model needs a latency for each tier, and each at least that of the tier above. A short run
  * may lack one or measure them out of order. No assumption then makes a tier faster than it was. */

@@ -1,5 +1,5 @@
 /* `tierbench simulate`: checks the files for its reports, runs the study, and writes them. A
- * signal ends it at once during the first round, and later after the reports on the whole rounds. */
+ * signal ends it at once during the first round, and later after the reports on whole rounds. */
 #include "tierbench/simulate/simulate.h"
 
 #include "tierbench/base/ending.h"

@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 
 #define PATH_BYTES (TEMP_FOLDER_PATH_BYTES + 32)
-#define LOAD       "--generate=zipf:requests=200000,keys=1000", "--policies=lru,arc", "--capacities=10"
+#define LOAD       "--generate=zipf:requests=200000,keys=1000", "--policies=lru,arc", "--capacities=9"
 
 static char output[PATH_BYTES], page[PATH_BYTES], messages[PATH_BYTES], fifo[PATH_BYTES];
 
