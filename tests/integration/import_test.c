@@ -270,7 +270,7 @@ static void a_lease_is_reused_only_with_its_own_ttl(void **state)
     assert_int_equal(post(own, "/v3/lease/grant", "{\"ID\":-5,\"TTL\":600}"), 200);
     IMPORT(CLI_REFUSED, "with that id and 600 s", "--from-etcd", source);
     assert_int_equal(post(own, "/v3/lease/revoke", "{\"ID\":-5}"), 200);
-    IMPORT(0, "1 keys set", "--from-etcd", source);
+    IMPORT(0, "1 key set", "--from-etcd", source);
     IMPORT(0, "0 keys set", "--from-etcd", source);
     assert_true(is_equal(source));
     expect_wrong_target(port, source);
@@ -287,7 +287,7 @@ static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
     }
     assert_int_equal(post(etcd.address, "/v3/lease/grant", "{\"ID\":77,\"TTL\":500}"), 200);
     assert_int_equal(post(etcd.address, "/v3/kv/put", "{\"key\":\"bGVhc2U=\",\"lease\":77}"), 200);
-    IMPORT(0, "1 keys set", "--from-etcd", etcd.address);
+    IMPORT(0, "1 key set", "--from-etcd", etcd.address);
     assert_true(is_equal(etcd.address));
     assert_true(http_says(cluster_address(cluster, 0), "/lease/77", 200, "\"ttl\":500"));
     /* A later import finds the key equal, and renews its lease all the same. */
@@ -323,11 +323,11 @@ static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
     change("PUT", source, "/v1/kv/a%20%C3%A7/%7D%22?cas=0&flags=18446744073709551615");
     change("PUT", source, "/v1/kv/b%FF");
     change("PUT", source, "/v1/kv/c");
-    IMPORT(0, "1 keys set", "--from-consul", source, "--prefix", "a ç/");
-    IMPORT(0, "1 were equal", "--from-consul", source, "--prefix", "/a ç/");
+    IMPORT(0, "1 key set", "--from-consul", source, "--prefix", "a ç/");
+    IMPORT(0, "1 was equal", "--from-consul", source, "--prefix", "/a ç/");
     assert_true(http_says(own, "/v1/kv/a?recurse", 200, "\"Flags\":18446744073709551615,"));
     IMPORT(CLI_REFUSED, "is not UTF-8", "--from-consul", source);
-    IMPORT(0, "1 keys set, 0 deleted, 1 were equal, 1 skipped", "--from-consul", source, "--skip");
+    IMPORT(0, "1 key set, 0 deleted, 1 was equal, 1 skipped", "--from-consul", source, "--skip");
     change("DELETE", source, "/v1/kv/b%FF");
 
     pid_t import = BEGIN("--from-consul", source, "--follow");

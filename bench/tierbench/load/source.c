@@ -345,18 +345,12 @@ void source_tell_coverage(json_t *findings, uint64_t trace_requests, uint64_t se
     }
 }
 
+/* The wording is that of release 0.1.0: `tierbench compare` tells loads apart by it. */
 void source_describe(const struct source *source, const struct source_options *options, char *text,
                      size_t text_size)
 {
-    bool has_sizes = options->trace != NULL && source->trace.traits.sizes;
-    char values[128] = "values of the trace's sizes";
+    const char *values = source->key_sizes != NULL ? "trace" : value_bytes_of(options);
 
-    if (source->key_sizes == NULL) {
-        text_format(values, sizeof(values), "values of %s bytes%s", value_bytes_of(options),
-                    has_sizes && options->value_bytes[0] == '\0'
-                        ? " (--value-bytes trace takes its sizes)"
-                        : "");
-    }
     if (source->from_trace) {
         char sample[48] = "";
         if (source->trace.traits.sample_share < 1) {
@@ -364,12 +358,14 @@ void source_describe(const struct source *source, const struct source_options *o
                      source->trace.traits.sample_share * 100);
         }
         text_format(text, text_size,
-                    "%s: %" PRIu64 " requests, %" PRIu64 " keys%s; %s; seed %" PRIu64,
+                    "%s: %" PRIu64 " requests, %" PRIu64
+                    " keys%s; values of %s bytes; seed %" PRIu64,
                     options->trace != NULL ? options->trace : options->generate,
                     source->trace.n_requests, source->keys, sample, values,
                     options->trace != NULL ? options->seed : source->trace.seed);
     } else {
-        text_format(text, text_size, "zipf %g: %.0f %% reads, %" PRIu64 " keys; %s; seed %" PRIu64,
+        text_format(text, text_size,
+                    "zipf %g: %.0f %% reads, %" PRIu64 " keys; values of %s bytes; seed %" PRIu64,
                     options->zipf, source->read_share * 100, source->keys, values, options->seed);
     }
 }

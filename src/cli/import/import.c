@@ -277,8 +277,9 @@ static int state_print(const struct copy *copy, uint64_t behind_ms)
         printf("at most %.1f s behind %s, at its revision %" PRIu64, (double)behind_ms / 1000,
                source->type->name, source->revision);
     }
-    printf(": %" PRIu64 " keys set, %" PRIu64 " deleted, %" PRIu64 " were equal", target->n_set,
-           target->n_deleted, copy->n_equal);
+    printf(": %" PRIu64 " %s set, %" PRIu64 " deleted, %" PRIu64 " %s equal", target->n_set,
+           target->n_set == 1 ? "key" : "keys", target->n_deleted, copy->n_equal,
+           copy->n_equal == 1 ? "was" : "were");
     if (target->n_skipped > 0) {
         printf(", %zu skipped", target->n_skipped);
     }
