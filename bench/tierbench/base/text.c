@@ -141,6 +141,9 @@ void text_wrap(FILE *out, size_t indent, const char *text)
 
     while (*text != '\0') {
         size_t word = strcspn(text, " ");
+        if (strncmp(text + word, " %", 2) == 0) {
+            word += 1 + strcspn(text + word + 1, " ");
+        }
         if (column > indent && column + 1 + word > LINE_COLUMNS) {
             fprintf(out, "\n%*s", (int)indent, "");
             column = indent;

@@ -29,7 +29,7 @@ void text_group_digits(char *text, size_t size);
 void text_make_printable(char *text);
 
 /* Ends the current line, of which `indent` columns are used, with this text. Continues on as many
- * lines as it needs, each of at most 80 columns. Breaks only at blanks. */
+ * lines as it needs, each of at most 80 columns. Breaks only at blanks, and not before a %. */
 void text_wrap(FILE *out, size_t indent, const char *text);
 
 #endif

@@ -166,6 +166,16 @@ void compare_findings(const struct comparison *comparison, json_t *findings)
     warn(comparison, findings);
 }
 
+static bool counts_by_hash(const struct compare_side *side)
+{
+    for (size_t i = 0; i < side->n_entries; i++) {
+        if (strcmp(side->entries[i].policy, "wtinylfu") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void compare_notes(const struct comparison *comparison, json_t *notes)
 {
     size_t only_a = comparison->a->n_entries - comparison->n_matched;
@@ -174,6 +184,11 @@ void compare_notes(const struct comparison *comparison, json_t *notes)
     if (comparison->a->exact && comparison->b->exact) {
         results_say(notes, "Nothing in these simulations was random, so that each difference is "
                            "exact for these traces.");
+        if (counts_by_hash(comparison->a) || counts_by_hash(comparison->b)) {
+            results_say(notes, "wtinylfu counts keys by their hashes, so that other names for the "
+                               "same keys change its figures. Simulate with --rounds 5 to tell "
+                               "this luck from a real difference.");
+        }
     } else if (comparison->n_tests > 0) {
         results_say(notes, "Intervals have 95 %% confidence. %s",
                     comparison->paired

@@ -2,6 +2,7 @@
  * intervals, so that their single round is calculated from the other members. */
 #include "tierbench/compare/side.h"
 
+#include "tierbench/base/saved_results.h"
 #include "tierbench/base/text.h"
 
 #include <errno.h>
@@ -11,61 +12,12 @@
 
 #define FILE_BYTES_MAX ((size_t)256 << 20)
 #define VALUE_MAX      1e30 /* Beyond any measurement, and its square is finite */
-#define HINT           "give the output of simulate, run or replay with --format json"
 
 const char *const compare_command_names[] = {"simulate", "run", "replay"};
 
-struct input {
-    FILE *file;
-    size_t bytes;
-    int error;
-};
-
 static int refuse(const struct compare_side *side, const char *why)
 {
-    char text[1024];
-
-    text_format(text, sizeof(text), "%.600s: %s", side->file, why);
-    text_make_printable(text);
-    fprintf(stderr, "tierbench: %s\n", text);
-    return -1;
-}
-
-static size_t read_some(void *buffer, size_t room, void *context)
-{
-    struct input *input = context;
-    size_t n = fread(buffer, 1, room, input->file);
-
-    input->bytes += n;
-    if (ferror(input->file) || input->bytes > FILE_BYTES_MAX) {
-        input->error = ferror(input->file) ? errno : EFBIG;
-        return (size_t)-1;
-    }
-    return n;
-}
-
-static int load_json(struct compare_side *side)
-{
-    struct input input = {.file = fopen(side->file, "re")};
-    json_error_t error;
-    char why[400];
-
-    if (input.file == NULL) {
-        return refuse(side, strerror(errno));
-    }
-    side->root = json_load_callback(read_some, &input, 0, &error);
-    fclose(input.file);
-    if (input.error != 0) {
-        return refuse(side, strerror(input.error));
-    }
-    if (side->root != NULL) {
-        return 0;
-    }
-    if (input.bytes == 0) {
-        return refuse(side, "the file is empty; " HINT);
-    }
-    text_format(why, sizeof(why), "no complete JSON (line %d: %s); " HINT, error.line, error.text);
-    return refuse(side, why);
+    return saved_results_refuse(side->file, why);
 }
 
 static const char *text_of(const json_t *object, const char *name)
@@ -113,9 +65,9 @@ static int recognize(struct compare_side *side)
     } else if (side->load != NULL && json_is_object(json_object_get(root, "read"))) {
         side->command = COMPARE_REPLAY;
     } else if (text_of(root, "compared") != NULL) {
-        return refuse(side, "this is already a comparison; " HINT);
+        return refuse(side, "this is already a comparison; " SAVED_RESULTS_HINT);
     } else {
-        return refuse(side, "this JSON holds no results of tierbench; " HINT);
+        return refuse(side, "this JSON holds no results of tierbench; " SAVED_RESULTS_HINT);
     }
     return 0;
 }
@@ -181,8 +133,8 @@ static int find_entries(struct compare_side *side)
 
 int compare_side_open(struct compare_side *side, const char *file)
 {
-    *side = (struct compare_side){.file = file};
-    return load_json(side) == 0 && recognize(side) == 0 ? find_entries(side) : -1;
+    *side = (struct compare_side){.file = file, .root = saved_results_read(file, FILE_BYTES_MAX)};
+    return side->root != NULL && recognize(side) == 0 ? find_entries(side) : -1;
 }
 
 void compare_side_close(struct compare_side *side)

@@ -13,6 +13,7 @@
 
 #define NAMES_BYTES           1024
 #define REFUSALS_TOLD_DIVISOR 10
+#define BYTES_TOLD_DIVISOR    20 /* A twentieth fewer missed bytes is worth a sentence */
 #define CAPACITY_BYTES        128
 #define CAPACITIES_TOLD       5 /* The first, the last, and some between them */
 
@@ -140,6 +141,30 @@ static void ratio_text(const struct study *study, const struct study_cell *cell,
     }
 }
 
+/* A policy can win by accesses and lose by bytes, if it prefers small objects. Leaves `text` as it
+ * is unless another policy misses clearly fewer bytes. */
+static void bytes_text(const struct study *study, size_t c, char *text, size_t size)
+{
+    size_t best = best_at(study, c), leanest = best;
+
+    for (size_t p = 0; p < study->options->n_policies; p++) {
+        if (competes(study, p) && study_cell(study, c, p)->sum.missed_bytes <
+                                      study_cell(study, c, leanest)->sum.missed_bytes) {
+            leanest = p;
+        }
+    }
+    const struct study_cell *own = study_cell(study, c, best),
+                            *other = study_cell(study, c, leanest);
+    if (own->sum.missed_bytes - other->sum.missed_bytes >
+        own->sum.missed_bytes / BYTES_TOLD_DIVISOR) {
+        text_format(text, size, " But %s misses fewer bytes: %.2f %%, against %.2f %% for %s.",
+                    study->options->policies[leanest].name,
+                    study_miss_ratio(study, other, STUDY_BY_BYTES).mean * 100,
+                    study_miss_ratio(study, own, STUDY_BY_BYTES).mean * 100,
+                    study->options->policies[best].name);
+    }
+}
+
 static void tell_capacity(const struct study *study, size_t c, json_t *findings)
 {
     const struct simulate_options *options = study->options;
@@ -150,6 +175,7 @@ static void tell_capacity(const struct study *study, size_t c, json_t *findings)
     size_t n_competing = 0;
     bool known = true;
     char capacity[CAPACITY_BYTES], ratio[64], gain[96] = "", lead[NAMES_BYTES + 96] = "";
+    char bytes[160] = "";
 
     for (size_t p = 0; p < options->n_policies; p++) {
         const struct study_cell *cell = study_cell(study, c, p);
@@ -184,8 +210,9 @@ static void tell_capacity(const struct study *study, size_t c, json_t *findings)
     } else if (known) {
         snprintf(lead, sizeof(lead), " The lead holds.");
     }
-    results_say(findings, "At %s, %s miss%s least: %s of the accesses%s.%s", capacity,
-                names_text(&winners), winners.n > 1 ? "" : "es", ratio, gain, lead);
+    bytes_text(study, c, bytes, sizeof(bytes));
+    results_say(findings, "At %s, %s miss%s least: %s of the accesses%s.%s%s", capacity,
+                names_text(&winners), winners.n > 1 ? "" : "es", ratio, gain, lead, bytes);
 }
 
 /* Names the policy that stays nearest to the best one at all capacities. */

@@ -87,6 +87,19 @@ static void a_long_text_continues_below_its_beginning(void **state)
     free(output);
 }
 
+static void a_percent_sign_stays_with_its_number(void **state)
+{
+    char *output = NULL;
+    size_t length = 0;
+    FILE *out = open_memstream(&output, &length);
+
+    text_wrap(out, 72, "at 53.23 %, or");
+    assert_int_equal(fclose(out), 0);
+    assert_memory_equal(output, "at\n", 3);
+    assert_non_null(strstr(output, " 53.23 %,\n"));
+    free(output);
+}
+
 static void only_one_has_the_singular(void **state)
 {
     assert_string_equal(text_count(1, "access").text, "1 access");
@@ -105,6 +118,7 @@ int main(void)
         cmocka_unit_test(a_text_is_cut_between_characters),
         cmocka_unit_test(thousands_get_commas_while_there_is_room),
         cmocka_unit_test(a_long_text_continues_below_its_beginning),
+        cmocka_unit_test(a_percent_sign_stays_with_its_number),
         cmocka_unit_test(only_one_has_the_singular),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -131,6 +131,26 @@ static void a_recorded_trace_is_exact_and_one_seed_is_not(void **state)
                 "lru at 5 objects miss_ratio unknown;", "--rounds 5");
 }
 
+static void the_luck_of_hashes_is_named(void **state)
+{
+    assert_rows(SIMULATE("t", "", MISSES("wtinylfu", "5", "0.3")),
+                SIMULATE("t", "", MISSES("wtinylfu", "5", "0.3001")),
+                "wtinylfu at 5 objects miss_ratio worse;", "counts keys by their hashes");
+}
+
+static void results_may_come_from_a_pipe_with_a_byte_order_mark(void **state)
+{
+    static const char piped[] = "\xef\xbb\xbf{\"load\":\"x\",\"read\":{\"per_second\":6}}";
+    struct process_result result;
+
+    write_json(path_a, "a.json", "{'load':'x','read':{'per_second':5}}");
+    process_run((const char *const[]){TIERBENCH_PATH, "compare", path_a, "-", NULL}, piped,
+                strlen(piped), TIMEOUT_MS, &result);
+    assert_string_equal(result.errors, "");
+    assert_contains(result.output, "6.00/s");
+    process_result_free(&result);
+}
+
 static void a_difference_among_many_needs_more_evidence(void **state)
 {
 #define A(policy) POLICY(policy, ROUNDS("cost", "9,10,11"))
@@ -183,6 +203,7 @@ static void a_file_that_cannot_be_compared_is_named_with_the_cause(void **state)
         {"", "b.json: the file is empty"},
         {"policy,seconds\n", "b.json: no complete JSON (line 1"},
         {"{'load':'x',\n'policies':[", "b.json: no complete JSON (line 2"},
+        {"\xff\xfe{x", "b.json: the file is UTF-16"},
         {"[1]", "b.json: this JSON holds no results of tierbench"},
         {"{'compared':'run'}", "b.json: this is already a comparison"},
         {RUN(""), "b.json: the list of results is empty"},
@@ -253,6 +274,8 @@ int main(void)
         TEST(each_kind_of_outcome_has_its_verdict_and_sentence),
         TEST(simulations_with_the_same_seeds_are_compared_in_pairs),
         TEST(a_recorded_trace_is_exact_and_one_seed_is_not),
+        TEST(the_luck_of_hashes_is_named),
+        TEST(results_may_come_from_a_pipe_with_a_byte_order_mark),
         TEST(a_difference_among_many_needs_more_evidence),
         TEST(traces_of_different_sizes_match_by_share),
         TEST(measurements_of_the_first_release_have_one_round),

@@ -237,9 +237,10 @@ static void the_command_names_what_is_wrong_with_saved_results(void **state)
                    "No such file");
     assert_refused(temp_folder, page, "Is a directory");
     whole_file_write_text(results, "");
-    assert_refused(results, page, "is not JSON");
+    assert_refused(results, page, "the file is empty");
     whole_file_write_text(results, "{\n\"results\": [{\"pol");
-    assert_refused(results, page, "line 2 is not JSON, or the file is cut");
+    assert_refused(results, page, "no complete JSON (line 2");
+    assert_refused(results, "", "--report is missing");
     whole_file_write_text(results, "{\"name\": 1}");
     assert_refused(results, page, "no results of tierbench");
     whole_file_write_text(results, "{\"results\": []}");

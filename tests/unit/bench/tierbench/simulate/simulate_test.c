@@ -205,6 +205,26 @@ static void mistakes_are_told_in_one_line(void **state)
     process_result_free(&result);
 }
 
+/* s3fifo admits no object above a tenth of its capacity, and so keeps the small ones only. */
+static void a_winner_that_misses_more_bytes_is_told(void **state)
+{
+    char path[TEMP_FOLDER_PATH_BYTES + 16];
+
+    path_of("sizes", path, sizeof(path));
+    FILE *trace = fopen(path, "we");
+    assert_non_null(trace);
+    for (int i = 0; i < 3000; i++) {
+        fprintf(trace, i % 10 == 0 ? "large 900\n" : "small%d 1\n", i % 200);
+    }
+    assert_int_equal(fclose(trace), 0);
+    struct process_result result = simulate(path, "--by=bytes", "--capacities=1000",
+                                            "--policies=lru,s3fifo", "--format=json", NULL);
+    assert_succeeded(&result);
+    assert_non_null(strstr(result.output, "s3fifo misses least"));
+    assert_non_null(strstr(result.output, "But lru misses fewer bytes"));
+    process_result_free(&result);
+}
+
 static void one_of_a_kind_has_no_plural(void **state)
 {
     char path[TEMP_FOLDER_PATH_BYTES + 16];
@@ -261,6 +281,7 @@ int main(void)
         cmocka_unit_test(without_gnuplot_a_plot_is_refused_by_name),
         cmocka_unit_test(a_capacity_of_less_than_one_is_left_out),
         cmocka_unit_test(mistakes_are_told_in_one_line),
+        cmocka_unit_test(a_winner_that_misses_more_bytes_is_told),
         cmocka_unit_test(one_of_a_kind_has_no_plural),
         cmocka_unit_test(a_warm_up_must_leave_an_access),
         cmocka_unit_test(sizes_of_zero_give_no_figures_by_bytes),

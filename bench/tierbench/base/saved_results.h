@@ -1,0 +1,16 @@
+/* Reads results that a command has written with --format json. */
+#ifndef TIERKV_BENCH_TIERBENCH_BASE_SAVED_RESULTS_H
+#define TIERKV_BENCH_TIERBENCH_BASE_SAVED_RESULTS_H
+
+#include <jansson.h>
+
+#define SAVED_RESULTS_HINT "give the output of simulate, run or replay with --format json"
+
+/* The path - is standard input. A byte-order mark is skipped. Returns NULL after a message on
+ * stderr, also for a file of more than `bytes_max`. */
+json_t *saved_results_read(const char *path, size_t bytes_max);
+
+/* Tells on stderr why the file is of no use. Returns -1. */
+int saved_results_refuse(const char *path, const char *why);
+
+#endif
