@@ -275,8 +275,8 @@ static double writes_per_read(const json_t *policy, size_t round)
 static void each_round_gives_all_policies_the_next_seed(void **state)
 {
 #define SMALL "run", "--dir", data_dir, "--keys=100", "--requests=2000", "--read-share=0.5"
-    json_t *both = results_of(tierbench(SMALL, "--format=json", "--policy=lru", "--policy=sieve",
-                                        "--seed=7", "--rounds=2", NULL));
+    json_t *both = results_of(
+        tierbench(SMALL, "--format=json", "--policy=lru,sieve", "--seed=7", "--rounds=2", NULL));
     json_t *second = results_of(tierbench(SMALL, "--format=json", "--seed=8", NULL));
     char *text = json_dumps(both, 0);
     double expected = writes_per_read(policy_at(second, 0), 0);

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <getopt.h>
+#include <math.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,8 +146,13 @@ static int refuse_value(const struct option_entry *entry, const char *name, cons
 {
     char why[HELP_BYTES] = "given too often";
 
-    if (entry->type != OPTION_list) {
-        snprintf(why, sizeof(why), "must be from %g to %g", entry->least, entry->most);
+    if (entry->type == OPTION_bytes) {
+        snprintf(why, sizeof(why),
+                 "must be from %gMiB to %.0fTiB; the units are KiB, MiB, GiB, TiB",
+                 entry->least / options_unit_factor("MiB"),
+                 floor(entry->most / options_unit_factor("TiB")));
+    } else if (entry->type != OPTION_list) {
+        snprintf(why, sizeof(why), "must be from %.15g to %.15g", entry->least, entry->most);
     }
     return options_refuse(name, text, why);
 }

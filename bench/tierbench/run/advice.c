@@ -40,7 +40,7 @@ static void tell_answer(json_t *findings, const struct run_options *options,
                         const struct run_result *first, const struct run_splits *splits)
 {
     const struct tiers_cost_split *split = &splits->cheapest;
-    char sizes[512];
+    char sizes[512], segment[128] = "";
 
     text_format(sizes, sizeof(sizes),
                 "%s of memory, %s of SSD and %s%s disk, with %s, for %s a month%s",
@@ -48,14 +48,20 @@ static void tell_answer(json_t *findings, const struct run_options *options,
                 split->cold_bytes > 0 ? size_text(split->cold_bytes).text : "no",
                 split->cold_bytes > 0 ? " of" : "", first->policy, cost_text(split->cost).text,
                 first->sample_share < 1 ? ", for all keys" : "");
+    if (split->cold_bytes > 0) {
+        text_format(segment, sizeof(segment),
+                    " The newest segment takes %s of this disk, and adds %s a month.",
+                    size_text(RUN_SEGMENT_BYTES).text,
+                    cost_text(RUN_SEGMENT_BYTES / GB_BYTES * options->prices_each.hdd).text);
+    }
     if (split->feasible) {
-        results_say(findings, "The cheapest split for a mean read of %s%s is an estimated %s.",
+        results_say(findings, "The cheapest split for a mean read of %s%s is an estimated %s.%s",
                     read_text(splits->target_us).text,
-                    options->target_us > 0 ? "" : ", as in this run,", sizes);
+                    options->target_us > 0 ? "" : ", as in this run,", sizes, segment);
     } else {
-        results_say(findings,
-                    "No split meets the target of %s. The nearest takes an estimated %s: %s.",
-                    read_text(splits->target_us).text, read_text(split->latency_us).text, sizes);
+        results_say(
+            findings, "No split meets the target of %s. The nearest takes an estimated %s: %s.%s",
+            read_text(splits->target_us).text, read_text(split->latency_us).text, sizes, segment);
     }
 }
 
@@ -140,6 +146,19 @@ static void tell_costs(json_t *findings, const struct run_outcome *outcome,
     }
 }
 
+/* For the check of a split that leaves nothing to estimate. */
+static void tell_means(json_t *findings, const struct run_report *report)
+{
+    for (size_t i = 0; i < report->n_outcomes; i++) {
+        const struct run_outcome *outcome = report->outcomes[i];
+        if (outcome->figures[FIGURE_read_mean_us].n > 0) {
+            results_say(findings, "With %s the run measured a mean read of %s.",
+                        outcome->rounds[0]->policy,
+                        read_text(run_outcome_mean(outcome, FIGURE_read_mean_us)).text);
+        }
+    }
+}
+
 /* Without a target each policy has its own one, so that their costs cannot be compared. */
 static bool is_preferred(const struct run_options *options, const struct run_splits *splits,
                          const struct run_splits *than)
@@ -164,18 +183,13 @@ void run_advice_tell(json_t *findings, const struct run_report *report)
     }
     if (best.unknown != NULL) {
         results_say(findings, "The cheapest split is not known. %s", best.unknown);
+        if (report->options->target_us > 0) {
+            tell_means(findings, report);
+        }
         return;
     }
     tell_answer(findings, report->options, chosen->rounds[0], &best);
     run_advice_doubts(findings, chosen, &best);
     tell_range(findings, chosen, &best);
-    if (best.cheapest.cold_bytes > 0) {
-        results_say(
-            findings,
-            "The disk includes %s for the newest segment, which keeps its dead records until it is "
-            "full. This adds %s a month to each split with a disk.",
-            size_text(RUN_SEGMENT_BYTES).text,
-            cost_text(RUN_SEGMENT_BYTES / GB_BYTES * report->options->prices_each.hdd).text);
-    }
     tell_costs(findings, chosen, &best);
 }

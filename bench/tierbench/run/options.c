@@ -76,6 +76,28 @@ static int split_policies(struct run_options *options, const char *list)
     return 0;
 }
 
+/* Of several options the last one counts, so that a script can override its default. Libraries run
+ * beside the others, though. */
+static int derive_policies(struct run_options *options)
+{
+    const struct option_list *lists = &options->policy;
+    size_t first = lists->n - 1;
+
+    for (size_t i = 0; i < lists->n; i++) {
+        first = plugin_is_path(lists->texts[i]) ? 0 : first;
+    }
+    if (first > 0) {
+        fprintf(stderr, "tierbench: only the last --policy counts; to compare several policies, "
+                        "put commas between them\n");
+    }
+    for (size_t i = first; i < lists->n; i++) {
+        if (split_policies(options, lists->texts[i]) != 0) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
 /* Reads "NAME=NUMBER" up to a comma. Returns the text after it, or NULL. */
 static const char *parse_field(const char *text, const char *name, double *ret_value)
 {
@@ -131,12 +153,7 @@ static int derive_fields(struct run_options *options)
         return options_refuse("prices", options->prices, "give three numbers separated by commas");
     }
     options->splits = options->format_kind != RUN_CSV || options->report[0] != '\0';
-    for (size_t i = 0; i < options->policy.n; i++) {
-        if (split_policies(options, options->policy.texts[i]) != 0) {
-            return -1;
-        }
-    }
-    return parse_model(options);
+    return derive_policies(options) == 0 ? parse_model(options) : -1;
 }
 
 int run_options_parse(struct run_options *options, int argc, char **argv)

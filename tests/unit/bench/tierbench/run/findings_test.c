@@ -42,6 +42,22 @@ static void gaps_and_repeats_are_among_the_findings(void **state)
     process_result_free(&result);
 }
 
+static void a_target_gets_the_measured_mean_even_without_splits(void **state)
+{
+    whole_file_write_text(path, "a\n");
+    struct process_result result = run("--requests=3", "--target-us=5");
+    assert_contains(result.output, "The cheapest split is not known");
+    assert_contains(result.output, "With lru the run measured a mean read of ");
+    process_result_free(&result);
+}
+
+static void a_size_out_of_range_gets_the_limits_in_its_units(void **state)
+{
+    struct process_result result = run("--hot-bytes=0");
+    assert_contains(result.errors, "--hot-bytes 0: must be from 1MiB to ");
+    process_result_free(&result);
+}
+
 /* The first read after the end of the TTL becomes a delete, and the second finds nothing. */
 static void a_counter_keeps_its_ttl(void **state)
 {
@@ -77,6 +93,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(gaps_and_repeats_are_among_the_findings),
+        cmocka_unit_test(a_target_gets_the_measured_mean_even_without_splits),
+        cmocka_unit_test(a_size_out_of_range_gets_the_limits_in_its_units),
         cmocka_unit_test(a_counter_keeps_its_ttl),
         cmocka_unit_test(a_long_load_for_few_requests_is_told_first),
     };

@@ -152,8 +152,8 @@ static void the_ssd_has_room_for_pages_and_the_disk_for_dead_records(void **stat
 
     trial.warm_used_bytes *= 2;
     struct tiers_cost_split split = splits_after(trial).cheapest;
-    assert_told("The disk includes 256 MiB for the newest segment");
-    assert_told("This adds 0.00537 a month");
+    assert_told(
+        "a month. The newest segment takes 256 MiB of this disk, and adds 0.00537 a month.");
     split.cold_bytes -= RUN_SEGMENT_BYTES;
     assert_true(split.warm_bytes > 1e8 && split.cold_bytes > 1e8);
     assert_float_equal((split.warm_bytes * 15 / 16 / 2 + split.cold_bytes / 2) / 1e9, 1, 1e-4);
