@@ -13,6 +13,21 @@ void trace_tell_caveats(const struct trace *trace, json_t *sentences)
                     "plain hides this warning.",
                     trace->traits.doubt);
     }
+    if (trace->traits.n_rows_as_comments > 0) {
+        bool many = trace->traits.n_rows_as_comments > 1;
+        results_say(sentences,
+                    "%" PRIu64 " %s. If keys begin with #, name the columns, as in --columns "
+                    "key=1,size=2. If not, --trace-format plain hides this warning.",
+                    trace->traits.n_rows_as_comments,
+                    many ? "lines with # are skipped as comments, but look like requests"
+                         : "line with # is skipped as a comment, but looks like a request");
+    }
+    if (trace->traits.wide_line > 0) {
+        results_say(sentences,
+                    "Line %" PRIu64 " is the first with more fields than the header. A separator "
+                    "inside a key or a number, as in 1,024, gives wrong keys or sizes.",
+                    trace->traits.wide_line);
+    }
     if (trace->traits.n_gaps > 0) {
         results_say(sentences, "The trace is not complete: the node noted that requests are "
                                "missing. Its lines that begin with # tell where.");

@@ -12,8 +12,6 @@
 #include <string.h>
 #include <strings.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-
 static const struct trace_format *const formats[] = {
     &format_oracle_general,
     &format_tierkv,
@@ -121,6 +119,7 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
         if (foreign_refuse_wrapped(parser) != 0) {
             return -1;
         }
+        line_take_separator(parser);
     }
     if (input->at == input->end) {
         return parser_fail(parser, "the file is empty");

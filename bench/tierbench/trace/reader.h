@@ -26,6 +26,8 @@ struct trace_traits {
     bool sizes, ops, times, ttls;
     double sample_share; /* Share of all keys that the trace follows; 1 unless it says so */
     uint64_t n_gaps;     /* Places where it says that requests are missing; grows while reading */
+    uint64_t n_rows_as_comments; /* Skipped lines with # that look like rows; grows while reading */
+    uint64_t wide_line; /* The first with more fields than the header, or 0; comes while reading */
     char unused_columns[128]; /* Names in a header that `plain` does not know */
     bool unused_ttls;         /* A plain trace has a column of TTLs, and `plain_ttls` is off */
     char doubt[256]; /* Why this may be no whole plain trace, or empty; may come while reading */

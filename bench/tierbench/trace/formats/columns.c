@@ -22,11 +22,6 @@ struct wish {
     size_t n_fields_min;
 };
 
-bool field_is_missing(struct text field)
-{
-    return field.length == 0 || text_is_among(field, "- null none nil na n/a nan \\N ");
-}
-
 char columns_op_of(const struct columns *columns, struct text field)
 {
     for (size_t i = 0; i < columns->n_words; i++) {
@@ -146,6 +141,26 @@ static void drop_unusable(struct columns *columns, struct text first_row)
     }
 }
 
+bool line_is_phrase(struct text line)
+{
+    struct fields fields;
+
+    (void)fields_split_plain(line, &fields);
+    struct text second = fields.n > 1 ? text_trim(fields.at[1]) : (struct text){"", 0};
+    return second.length > 0 && !text_is_number(second) && !text_begins(second, "#");
+}
+
+/* Release 0.1.0 reads KEY SIZE OP below the header `key`. That stays until a line is a phrase. */
+static bool has_one_column(const struct columns *columns, const struct sample *sample)
+{
+    bool one = !columns->bare;
+
+    for (size_t i = 1; i < sample->n; i++) {
+        one |= line_is_phrase(sample->lines[i]);
+    }
+    return one && columns->n_fields == 1;
+}
+
 bool columns_of_header(struct text head, struct columns *ret_columns)
 {
     struct sample sample;
@@ -158,8 +173,12 @@ bool columns_of_header(struct text head, struct columns *ret_columns)
         if (applies && find_plain_names(line, *separator, ret_columns)) {
             ret_columns->header = line;
             ret_columns->skip = line.bytes;
-            settle_units(ret_columns, sample.lines[sample.n > 1]);
-            drop_unusable(ret_columns, sample.lines[sample.n > 1]);
+            ret_columns->first_row = sample.lines[sample.n > 1];
+            if (has_one_column(ret_columns, &sample)) {
+                ret_columns->separator = TABLE_ONE_COLUMN;
+            }
+            settle_units(ret_columns, ret_columns->first_row);
+            drop_unusable(ret_columns, ret_columns->first_row);
             return true;
         }
     }
@@ -342,6 +361,12 @@ static int find_named_header(struct parser *parser, const struct wish *wish,
     return parser_fail_at_line(parser, why, NULL);
 }
 
+static bool is_usual_name_of_keys(struct text field)
+{
+    return text_is_among(field, "key id object obj_id object_id url uri path name block lbn lba "
+                                "offset address page item ");
+}
+
 /* A header has no numbers and no operation. It has a word where a number or an operation belongs,
  * or where the next line has a number, or it calls the key by a usual name. */
 static bool looks_like_header(const struct columns *columns, const struct fields *first,
@@ -362,9 +387,7 @@ static bool looks_like_header(const struct columns *columns, const struct fields
             typed |= columns->at[column] == i;
         }
         has_name |= typed && !field_is_missing(field);
-        has_name |= i == columns->at[COLUMN_KEY] &&
-                    text_is_among(field, "key id object obj_id object_id url uri path name block "
-                                         "lbn lba offset address page item ");
+        has_name |= i == columns->at[COLUMN_KEY] && is_usual_name_of_keys(field);
     }
     return has_name;
 }
@@ -407,6 +430,44 @@ static void guess_header(const struct wish *wish, const struct sample *sample,
     }
 }
 
+/* Is the first line a header that names the key alone? `guess` is the likeliest separator. */
+static bool header_has_one_column(const struct wish *wish, const struct columns *columns,
+                                  struct text line, char guess)
+{
+    struct fields fields;
+
+    for (size_t column = COLUMN_KEY_2; column < COLUMNS; column++) {
+        if (is_wished(wish, columns, column)) {
+            return false;
+        }
+    }
+    if (wish->n_fields_min > 1 || wish->header == HEADER_NO ||
+        table_split(line, TABLE_ONE_COLUMN, &fields) == NULL) {
+        return false;
+    }
+    struct text name = wish->names[COLUMN_KEY], field = fields.at[0];
+    if (name.length > 0) {
+        return field.length == name.length &&
+               strncasecmp(field.bytes, name.bytes, name.length) == 0;
+    }
+    if (is_usual_name_of_keys(field)) {
+        return true;
+    }
+    /* Above rows with another separator, a single word is rather a title. */
+    (void)table_split(line, ' ', &fields);
+    return wish->header == HEADER_YES && guess == ' ' && fields.n == 1;
+}
+
+static char choose_separator(const struct parser *parser, const struct wish *wish,
+                             const struct sample *sample, const struct columns *columns)
+{
+    if (parser->separator != 0) {
+        return parser->separator;
+    }
+    char guess = table_guess_separator(sample, wish->n_fields_min);
+    return header_has_one_column(wish, columns, sample->lines[0], guess) ? TABLE_ONE_COLUMN : guess;
+}
+
 int columns_of_option(struct parser *parser, struct columns *ret_columns)
 {
     struct wish wish = {0};
@@ -421,7 +482,7 @@ int columns_of_option(struct parser *parser, struct columns *ret_columns)
         return parser_fail(parser, "the trace is empty: no request is in its first 128 KiB");
     }
     if (ret_columns->separator == 0) {
-        ret_columns->separator = table_guess_separator(&sample, wish.n_fields_min);
+        ret_columns->separator = choose_separator(parser, &wish, &sample, ret_columns);
     }
     if (!wish.has_names) {
         guess_header(&wish, &sample, ret_columns);
@@ -433,6 +494,7 @@ int columns_of_option(struct parser *parser, struct columns *ret_columns)
            sample.lines[first].bytes <= ret_columns->skip) {
         first++;
     }
-    settle_units(ret_columns, sample.lines[first]);
+    ret_columns->first_row = sample.lines[first];
+    settle_units(ret_columns, ret_columns->first_row);
     return 0;
 }

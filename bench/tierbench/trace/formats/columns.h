@@ -30,9 +30,10 @@ struct columns {
     char separator;     /* As for table_split() */
     size_t at[COLUMNS]; /* From 0, or COLUMN_ABSENT */
     enum time_unit time_unit, ttl_unit;
-    size_t n_fields;    /* Of the header, or else of the first row */
-    struct text header; /* In the window; empty if there is none */
-    const char *skip;   /* A byte of the last line before the rows, or NULL */
+    size_t n_fields;       /* Of the header, or else of the first row */
+    struct text header;    /* In the window; empty if there is none */
+    struct text first_row; /* In the window; the header if no row follows */
+    const char *skip;      /* A byte of the last line before the rows, or NULL */
     bool bare; /* A plain header without quotes, semicolons or bars; keys keep their quotes */
     struct op_word words[COLUMNS_WORDS_MAX];
     size_t n_words;
@@ -47,7 +48,8 @@ int columns_of_option(struct parser *parser, struct columns *ret_columns);
 /* Returns r, w or d if the field is one of the user's words, or else 0. */
 char columns_op_of(const struct columns *columns, struct text field);
 
-/* Is the field empty, or one of the words with which programs write that? */
-bool field_is_missing(struct text field);
+/* Below a header of one column: is the line one key of several words? Otherwise it is one word, or
+ * it may be a request of the plain format. */
+bool line_is_phrase(struct text line);
 
 #endif

@@ -3,7 +3,8 @@
  * The second is the plain format with a header, and is lenient: a row may lack fields at its end,
  * each row may have commas or blanks, a quote need not be closed, and a time or TTL that cannot be
  * read is skipped. With --columns these are errors. Below a header that release 0.1.0 knows, a row
- * that it reads rightly gives the same request. */
+ * that it reads rightly gives the same request. So a row that begins with # is a comment there, and
+ * is only counted; with --columns it is a request. */
 #include "tierbench/trace/formats/columns.h"
 #include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/table.h"
@@ -17,6 +18,8 @@ struct csv {
     struct columns columns;
     bool lenient;
     size_t n_fields_needed;
+    size_t n_fields_max; /* A row with more gets a warning */
+    struct row_shape shape;
     char header[HEADER_BYTES_MAX]; /* Files that were joined repeat it */
     size_t header_length;          /* 0 if there is none, or it is too long */
 
@@ -102,6 +105,12 @@ static int split_unusual(struct parser *parser)
 
     if (memchr(parser->line.bytes, '\0', parser->line.length) != NULL) {
         return parser_fail_at_line(parser, "not text", NULL);
+    }
+    if (csv->columns.bare && csv->columns.n_fields == 1 &&
+        (separator == TABLE_ONE_COLUMN || line_is_phrase(parser->line))) {
+        csv->columns.separator = TABLE_ONE_COLUMN;
+        (void)fields_split(parser->line, TABLE_ONE_COLUMN, &csv->fields);
+        return 0;
     }
     if (csv->columns.bare && (separator == ' ' || key_opens_quote(csv, parser->line))) {
         (void)fields_split_plain(parser->line, &csv->fields);
@@ -217,13 +226,63 @@ static int csv_refuse(struct parser *parser, const char *why)
     return 0;
 }
 
-ALWAYS_INLINE int csv_parse(struct parser *parser, struct trace_record *record)
+/* Notes a row with more fields than the header, unless these are empty or a comment. */
+__attribute__((cold)) static void note_wide_row(struct parser *parser)
+{
+    struct csv *csv = parser->state;
+
+    for (size_t i = csv->columns.n_fields; i < csv->fields.n; i++) {
+        struct text extra = text_trim(csv->fields.at[i]);
+        if (text_begins(extra, "#")) {
+            return;
+        }
+        if (extra.length == 0) {
+            continue;
+        }
+        if (csv->lenient && csv->columns.n_fields == 1) {
+            parser_doubt(parser, "a line such as 'room 101' counts as the key 'room'",
+                         "--columns key=key takes the whole line");
+        } else {
+            parser->traits.wide_line = parser->line_number;
+        }
+        csv->n_fields_max = FIELDS_MAX;
+        return;
+    }
+}
+
+ALWAYS_INLINE bool is_header(const struct csv *csv, struct text line)
+{
+    return line.length == csv->header_length && line.bytes[0] == csv->header[0] &&
+           memcmp(line.bytes, csv->header, line.length) == 0;
+}
+
+static bool csv_comment_is_row(struct parser *parser)
 {
     struct csv *csv = parser->state;
     struct text line = parser->line;
 
-    if (line.length == csv->header_length && line.bytes[0] == csv->header[0] &&
-        memcmp(line.bytes, csv->header, line.length) == 0) {
+    /* No size, operation, time or TTL begins with #. */
+    for (size_t column = COLUMN_SIZE; column < COLUMNS; column++) {
+        if (csv->columns.at[column] == 0) {
+            return false;
+        }
+    }
+    (void)table_split(line, csv->columns.separator, &csv->fields);
+    if (!row_shape_fits(&csv->shape, line, &csv->fields) ||
+        is_header(csv, text_from(line, line.bytes + 1))) {
+        return false;
+    }
+    parser->traits.n_rows_as_comments += csv->lenient && !parser->named;
+    return !csv->lenient;
+}
+
+ALWAYS_INLINE int csv_parse(struct parser *parser, struct trace_record *record)
+{
+    struct csv *csv = parser->state;
+
+    /* In a single column, the header's word may be a key as well. */
+    if (is_header(csv, parser->line) &&
+        (csv->columns.n_fields > 1 || parser->line_number == parser->joined_line)) {
         return 0;
     }
     if (csv_split(parser) != 0) {
@@ -232,6 +291,9 @@ ALWAYS_INLINE int csv_parse(struct parser *parser, struct trace_record *record)
     size_t n = csv->fields.n;
     if (n < csv->n_fields_needed) {
         return csv_refuse(parser, "the line has too few fields for --columns");
+    }
+    if (n > csv->n_fields_max) {
+        note_wide_row(parser);
     }
     if (parser->line_is_open && !parser->named && n < csv->columns.n_fields &&
         line_seems_cut(n, csv->n_fields_min, csv->n_requests)) {
@@ -309,9 +371,7 @@ static int csv_start(struct parser *parser)
             csv->n_fields_needed = at + 1;
         }
     }
-    /* In a single column, the header's word may be a key as well. */
-    if (columns->header.length > 0 && columns->header.length <= HEADER_BYTES_MAX &&
-        columns->n_fields > 1) {
+    if (columns->header.length > 0 && columns->header.length <= HEADER_BYTES_MAX) {
         csv->header_length = columns->header.length;
         memcpy(csv->header, columns->header.bytes, csv->header_length);
     }
@@ -321,7 +381,14 @@ static int csv_start(struct parser *parser)
     if (columns->skip != NULL) {
         line_advance_to(parser, columns->skip);
     }
+    (void)table_split(columns->first_row, columns->separator, &csv->fields);
+    row_shape_take(&csv->fields, columns->at[COLUMN_KEY], &csv->shape);
+    csv->shape.n_fields = columns->n_fields;
+    bool may_warn = columns->header.length > 0 && !(csv->lenient && parser->named);
+    csv->n_fields_max = may_warn ? columns->n_fields : FIELDS_MAX;
     csv->n_fields_min = FIELDS_MAX;
+    parser->comment_is_row = csv_comment_is_row;
+    parser->separator = columns->separator;
     parser->traits.format = csv->lenient ? format_plain.name : format_csv.name;
     parser->traits.plain = csv->lenient;
     parser->traits.sizes = columns->at[COLUMN_SIZE] != COLUMN_ABSENT;

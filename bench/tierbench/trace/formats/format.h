@@ -34,6 +34,10 @@ struct parser {
     uint64_t line_number;
     bool line_is_open; /* The file ends inside it */
     struct expansion expansion;
+    char separator;       /* Of a first line such as sep=; or of the table; or 0 */
+    uint64_t joined_line; /* The last line that is known to begin a joined file */
+    /* Is the current line a request, though it begins with #? Optional; start() may set it. */
+    bool (*comment_is_row)(struct parser *parser);
 
     const char *path;
     char *error_text;

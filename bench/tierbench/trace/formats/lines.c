@@ -75,6 +75,50 @@ int line_refuse(struct parser *parser, const char *why)
     return text_trim(parser->line).length == 0 ? 0 : parser_fail_at_line(parser, why, NULL);
 }
 
+static struct text without_mark(struct text line)
+{
+    return text_begins(line, BYTE_ORDER_MARK)
+               ? text_from(line, line.bytes + strlen(BYTE_ORDER_MARK))
+               : line;
+}
+
+/* Returns the separator that a line such as sep=; names, or 0. */
+static char separator_named_by(struct text line)
+{
+    bool named = line.length == strlen("sep=;") && text_begins(line, "sep=");
+
+    return named && line.bytes[4] != '\0' && strchr(",;\t|", line.bytes[4]) != NULL ? line.bytes[4]
+                                                                                    : 0;
+}
+
+void line_take_separator(struct parser *parser)
+{
+    struct text rest = parser_window(parser);
+
+    if (rest.length > 0 && (parser->separator = separator_named_by(text_take_line(&rest))) != 0) {
+        line_advance_to(parser, parser->input.at);
+    }
+}
+
+bool line_skip_special(struct parser *parser)
+{
+    struct text line = without_mark(parser->line);
+    bool marked = line.length < parser->line.length;
+
+    parser->line = line;
+    if (marked) {
+        parser->joined_line = parser->line_number;
+    }
+    /* In a mere list of keys, sep=; is a key. */
+    if (separator_named_by(line) != 0 &&
+        (marked || parser->separator != 0 || !parser->traits.plain)) {
+        parser->joined_line = parser->line_number + 1;
+        return true;
+    }
+    return line.length == 0 || (line.bytes[0] == '#' && (parser->comment_is_row == NULL ||
+                                                         !parser->comment_is_row(parser)));
+}
+
 struct text text_take_line(struct text *rest)
 {
     const char *newline = memchr(rest->bytes, '\n', rest->length);
@@ -83,17 +127,18 @@ struct text text_take_line(struct text *rest)
 
     *rest = text_from(*rest, text_end(line) + (newline != NULL));
     line.length -= line.length > 0 && line.bytes[line.length - 1] == '\r';
-    return line;
+    return without_mark(line);
 }
 
 void sample_take(struct text head, struct sample *ret_sample)
 {
-    bool whole = head.length < INPUT_PIECE_BYTES - 3; /* A byte order mark may be gone */
+    /* A byte order mark and a sep= line may be gone. */
+    bool whole = head.length < INPUT_PIECE_BYTES - strlen(BYTE_ORDER_MARK "sep=;\r\n");
 
     ret_sample->n = 0;
     while (head.length > 0 && ret_sample->n < SAMPLE_LINES_MAX) {
         struct text line = text_take_line(&head);
-        if (text_trim(line).length > 0 && line.bytes[0] != '#' &&
+        if (text_trim(line).length > 0 && line.bytes[0] != '#' && separator_named_by(line) == 0 &&
             (whole || head.length > 0 || ret_sample->n == 0)) {
             ret_sample->lines[ret_sample->n++] = line;
         }

@@ -12,6 +12,8 @@
 
 #define ALWAYS_INLINE static inline __attribute__((always_inline))
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
 /* Later fields of a line are dropped. */
 #define FIELDS_MAX 256
 
@@ -102,8 +104,22 @@ int line_need_more(struct parser *parser, size_t bytes);
 /* Stores up to `n` requests of the expansion, and returns their number. */
 size_t expansion_take(struct expansion *expansion, struct trace_record *ret_records, size_t n);
 
-/* Implements read() for a format of lines. `parse` gets each line that is neither empty nor begins
- * with #. It returns 1 with a record, 0 without, or -1. It may leave more in parser->expansion. */
+/* Skips a first line such as sep=; with which spreadsheets name the separator, and notes that. */
+void line_take_separator(struct parser *parser);
+
+/* May the line be empty, a comment, or the beginning of a joined file? */
+ALWAYS_INLINE bool line_is_special(struct text line)
+{
+    return line.length == 0 || line.bytes[0] == '#' || line.bytes[0] == BYTE_ORDER_MARK[0] ||
+           memcmp(line.bytes, "sep=", 4) == 0;
+}
+
+/* Is the current line, a special one, no request? Takes a byte order mark off it. */
+bool line_skip_special(struct parser *parser);
+
+/* Implements read() for a format of lines. `parse` gets each line but empty ones, comments and
+ * sep= lines. It returns 1 with a record, 0 without, or -1. It may leave more in
+ * parser->expansion. */
 ALWAYS_INLINE long lines_read(struct parser *parser, struct trace_record *ret_records, size_t n,
                               int (*parse)(struct parser *, struct trace_record *))
 {
@@ -119,7 +135,8 @@ ALWAYS_INLINE long lines_read(struct parser *parser, struct trace_record *ret_re
             break;
         }
         if (result > 0) {
-            bool skipped = parser->line.length == 0 || parser->line.bytes[0] == '#';
+            bool skipped =
+                __builtin_expect(line_is_special(parser->line), 0) && line_skip_special(parser);
             result = skipped ? 0 : parse(parser, &ret_records[used]);
         }
         if (result < 0) {
@@ -142,7 +159,7 @@ static inline bool line_seems_cut(size_t n_fields, size_t n_fields_min, uint64_t
 
 #define LINE_CUT_DOUBT "it may be cut: its last line has no end, and fewer fields than all others"
 
-/* The first lines of a file, for a look ahead; without blank lines and those that begin with #.
+/* The first lines of a file, for a look ahead; without blank lines, comments and sep= lines.
  * A line that the window cuts is left out, unless it is the first. */
 #define SAMPLE_LINES_MAX 64
 struct sample {
@@ -152,7 +169,7 @@ struct sample {
 
 void sample_take(struct text head, struct sample *ret_sample);
 
-/* Takes the first line off `rest`, which is not empty. */
+/* Takes the first line off `rest`, which is not empty. Drops a byte order mark. */
 struct text text_take_line(struct text *rest);
 
 /* Advances parser->line to the line that has the byte `at` of the window. */

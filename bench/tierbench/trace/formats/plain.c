@@ -7,6 +7,7 @@
  * It gets every file that no other format recognises, and so it is suspicious, unless the user has
  * named it. But it reads every true trace as release 0.1.0 does: a doubt is only a warning. */
 #include "tierbench/trace/formats/foreign.h"
+#include "tierbench/trace/formats/table.h"
 #include "tierbench/trace/formats/values.h"
 
 /* A longer last line without an end is not taken for a key. */
@@ -17,6 +18,8 @@ struct plain {
     const char *no_table; /* What else the file looks like, or NULL */
     uint64_t n_requests;  /* So far */
     size_t n_fields_min;  /* Of these */
+    uint64_t n_rows_as_comments;
+    struct row_shape shape; /* Of the first request */
     struct op_memo ops;
     struct fields fields;
 };
@@ -104,6 +107,19 @@ ALWAYS_INLINE int plain_parse(struct parser *parser, struct trace_record *record
     return 1;
 }
 
+/* Only counts the comments that look like requests. A single one at the top is a title. */
+static bool plain_comment_is_row(struct parser *parser)
+{
+    struct plain *plain = parser->state;
+
+    (void)fields_split_plain(parser->line, &plain->fields);
+    if (row_shape_fits(&plain->shape, parser->line, &plain->fields) &&
+        ++plain->n_rows_as_comments + plain->n_requests > 1) {
+        parser->traits.n_rows_as_comments = plain->n_rows_as_comments;
+    }
+    return false;
+}
+
 static int plain_start(struct parser *parser)
 {
     struct plain *plain = parser->state;
@@ -117,6 +133,15 @@ static int plain_start(struct parser *parser)
     plain->only_numbers = true;
     for (size_t i = 0; i < sample.n; i++) {
         plain->only_numbers &= text_is_number(text_trim(sample.lines[i]));
+    }
+    if (sample.n > 0) {
+        (void)fields_split_plain(sample.lines[0], &plain->fields);
+        row_shape_take(&plain->fields, 0, &plain->shape);
+        parser->comment_is_row = plain_comment_is_row;
+    }
+    if (parser->separator == ';' || parser->separator == '|') {
+        parser_doubt(parser, "its first line names a separator, and no column is named key",
+                     COLUMNS_ADVICE);
     }
     plain->no_table = foreign_doubt_lookalike(parser);
     return foreign_refuse_lookalike(parser);

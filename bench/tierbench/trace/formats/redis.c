@@ -174,9 +174,13 @@ ALWAYS_INLINE int argument_read(struct parser *parser, struct argument *argument
     return 0;
 }
 
-/* Reads a line that is no command. Returns 1 or -1. */
+/* Reads a line that is no command, or the byte order mark of a joined file. Returns 1 or -1. */
 static int skip_chatter(struct parser *parser)
 {
+    if (text_begins(parser_window(parser), BYTE_ORDER_MARK)) {
+        parser->input.at += strlen(BYTE_ORDER_MARK);
+        return 1;
+    }
     if (line_next(parser) < 0) {
         return -1;
     }

@@ -1,6 +1,8 @@
 /* The careful way through a row, byte by byte, for headers and for rows with quotes. */
 #include "tierbench/trace/formats/table.h"
 
+#include "tierbench/trace/formats/values.h"
+
 static bool separates(char byte, char separator)
 {
     return byte == '\n' || (separator == ' ' ? is_blank(byte) : byte == separator);
@@ -136,4 +138,35 @@ int table_split_line(struct parser *parser, char separator, struct fields *ret_f
     line_advance_to(parser, end);
     parser->line = (struct text){start, (size_t)(end - start)};
     return 1;
+}
+
+bool field_is_missing(struct text field)
+{
+    return field.length == 0 || text_is_among(field, "- null none nil na n/a nan \\N ");
+}
+
+void row_shape_take(const struct fields *row, size_t key, struct row_shape *ret_shape)
+{
+    *ret_shape = (struct row_shape){.n_fields = row->n};
+    for (size_t i = 0; i < row->n; i++) {
+        ret_shape->numbers[i] = i != key && begins_with_digit(text_trim(row->at[i]));
+    }
+}
+
+bool row_shape_fits(const struct row_shape *shape, struct text line, const struct fields *fields)
+{
+    if (line.length < 2 || is_blank(line.bytes[1]) || fields->n != shape->n_fields) {
+        return false;
+    }
+    /* Rulers such as #---- and the line #!/bin/sh are comments. */
+    if (fields->n == 1 && strchr("#-=*!", line.bytes[1]) != NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < fields->n; i++) {
+        struct text field = text_trim(fields->at[i]);
+        if (shape->numbers[i] && !begins_with_digit(field) && !field_is_missing(field)) {
+            return false;
+        }
+    }
+    return true;
 }

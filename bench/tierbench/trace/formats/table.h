@@ -7,6 +7,9 @@
 /* A quoted field may go on for so many bytes behind its first line. */
 #define TABLE_ROW_MORE_BYTES ((size_t)1 << 16)
 
+/* The separator of a table with one column: a line is one field. */
+#define TABLE_ONE_COLUMN '\n'
+
 /* Splits the first row of `text` at `separator`; a blank stands for runs of blanks and tabs. Quoted
  * fields lose their outer quotes; doubled quotes stay. Other fields are trimmed. Returns the end of
  * the row, which is a newline or the end of the text; or NULL if a quote is not closed. */
@@ -18,5 +21,19 @@ char table_guess_separator(const struct sample *sample, size_t n_fields_min);
 /* table_split() for the current line, which grows if a quoted field has line breaks. Returns 1, 0
  * if a quote is not closed, or -1. */
 int table_split_line(struct parser *parser, char separator, struct fields *ret_fields);
+
+/* What the rows of a table have in common. It tells a row that begins with # from a comment. */
+struct row_shape {
+    size_t n_fields;
+    bool numbers[FIELDS_MAX]; /* The field begins with a digit, and is not the key */
+};
+
+void row_shape_take(const struct fields *row, size_t key, struct row_shape *ret_shape);
+
+/* Has a line that begins with # this shape, and no blank behind the #? `fields` are its own. */
+bool row_shape_fits(const struct row_shape *shape, struct text line, const struct fields *fields);
+
+/* Is the field empty, or one of the words with which programs write that? */
+bool field_is_missing(struct text field);
 
 #endif

@@ -46,12 +46,19 @@ static void columns_that_are_left_out_are_told(void **state)
     assert_tells("time,key,ttl\n1,a,5\n", "--ignore none");
 }
 
+static void rows_that_may_be_misread_are_told(void **state)
+{
+    assert_tells("key,size\n#a,1\n#a,1\nb,1\n", "2 lines with # are skipped");
+    assert_tells("key,size\na,1,024\nb,2,048\n", "Line 2 is the first with more fields");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_usual_trace_has_no_caveat),
         cmocka_unit_test(a_doubt_is_told_also_if_it_comes_with_the_last_line),
         cmocka_unit_test(columns_that_are_left_out_are_told),
+        cmocka_unit_test(rows_that_may_be_misread_are_told),
     };
     return cmocka_run_group_tests(tests, temp_folder_set_up, temp_folder_tear_down);
 }

@@ -47,9 +47,6 @@ static inline int read_path(const char *from, struct trace_reader_options option
 
     assert_non_null(records);
     memset(&got, 0, sizeof(got));
-    if (reader != NULL) {
-        got.traits = *trace_reader_traits(reader);
-    }
     while (reader != NULL && (n = trace_reader_next(reader, records, batch)) > 0) {
         for (long i = 0; i < n; i++, got.n++) {
             const struct trace_record *record = &records[i];
@@ -61,7 +58,7 @@ static inline int read_path(const char *from, struct trace_reader_options option
         }
     }
     if (reader != NULL) {
-        strcpy(got.traits.doubt, trace_reader_traits(reader)->doubt);
+        got.traits = *trace_reader_traits(reader);
     }
     free(records);
     trace_reader_close(reader);
@@ -172,6 +169,8 @@ static inline void assert_refused_with(struct trace_reader_options options, cons
 static inline void assert_reads(const char *text, const char *expected)
 {
     assert_reads_with(NO_OPTIONS, text, expected);
+    assert_int_equal(got.traits.n_rows_as_comments, 0);
+    assert_int_equal(got.traits.wide_line, 0);
     assert_string_equal(got.traits.doubt, "");
 }
 
