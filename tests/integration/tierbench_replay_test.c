@@ -1,5 +1,6 @@
 /* `tierbench replay`: what its report says when the node cannot be asked at the end what its tiers
- * did, and of a trace with an odd name. Its rounds, its figures of the tiers, and its clock. */
+ * did, and of a trace with an odd name. Its rounds, its figures of the tiers, and its clock.
+ * What it tells when nodes die, refuse values, or get no request. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"
@@ -17,6 +18,7 @@
 #include <string.h>
 
 #define TIMEOUT_MS 120000
+#define PATH_BYTES (TEMP_FOLDER_PATH_BYTES + 16)
 
 static int tear_down(void **state)
 {
@@ -28,6 +30,29 @@ static int tear_down(void **state)
 static void wait_for_reads(const char *address)
 {
     WAIT_UNTIL(http_metric(address, "tierkv_tiers_hits_hot_total") > 0);
+}
+
+static void assert_contains(const char *text, const char *part)
+{
+    if (strstr(text, part) == NULL) {
+        fail_msg("\"%s\" is not in: %s", part, text);
+    }
+}
+
+/* `before` and `after` stand around the address. */
+static void assert_names(const char *text, const char *before, const char *address,
+                         const char *after)
+{
+    char part[256];
+
+    snprintf(part, sizeof(part), "%s%s%s", before, address, after);
+    assert_contains(text, part);
+}
+
+static char *in_folder(char path[PATH_BYTES], const char *name)
+{
+    snprintf(path, PATH_BYTES, "%s/%s", temp_folder, name);
+    return path;
 }
 
 /* The report of a replay whose node is killed while it runs; free it. */
@@ -68,6 +93,13 @@ static void json_has_null_for_what_is_not_known(void **state)
     if (report == NULL || !json_is_null(json_object_get(report, "hits"))) {
         fail_msg("%s", text);
     }
+    json_t *series = json_object_get(report, "series");
+    double seconds = 0, answered = -1, failed = 0;
+    assert_int_equal(json_unpack(json_array_get(series, json_array_size(series) - 1),
+                                 "{s:f, s:f, s:f, s:n}", "seconds", &seconds, "requests_per_second",
+                                 &answered, "errors_per_second", &failed, "share_hot"),
+                     0);
+    assert_true(seconds >= 10 && answered == 0 && failed > 0);
     json_decref(report);
     free(text);
 }
@@ -253,6 +285,147 @@ static void the_findings_name_keys_that_were_not_loaded_and_gaps_of_the_trace(vo
     cluster_stop(cluster);
 }
 
+static void the_whole_rounds_outlive_their_cluster(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    const char *address = cluster_address(cluster, 0);
+    char log[PATH_BYTES], path[PATH_BYTES], page[PATH_BYTES];
+    const char *const arguments[] = {TIERBENCH_PATH,
+                                     "replay",
+                                     "--http",
+                                     address,
+                                     "--keys=20",
+                                     "--warmup=0",
+                                     "--seconds=0.1",
+                                     "--rounds=100",
+                                     "--timeout=1",
+                                     "--format=json",
+                                     "--output",
+                                     in_folder(path, "results"),
+                                     "--report",
+                                     in_folder(page, "page.html"),
+                                     NULL};
+    const char *const files[] = {in_folder(log, "log"), path, page};
+
+    pid_t pid = process_start(arguments, log);
+    WAIT_UNTIL(http_metric(address, "tierkv_tiers_hits_hot_total") > 100);
+    cluster_node_kill(cluster, 0);
+    assert_int_equal(process_wait(pid, TIMEOUT_MS), 1);
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        char *text = whole_file_read(files[i], NULL);
+        assert_names(text, "no answer from ", address, ".");
+        assert_true(files[i] == log || strstr(text, "because the next one failed") != NULL);
+        assert_null(strstr(text, "A signal"));
+        free(text);
+    }
+    struct process_result result =
+        process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "compare", path, path, NULL);
+    assert_contains(result.output, "Warning: B ended early: loading:");
+    process_result_free(&result);
+    cluster_stop(cluster);
+}
+
+static void an_outage_is_told_across_rounds(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    const char *address = cluster_address(cluster, 0);
+    char log[PATH_BYTES], path[PATH_BYTES];
+    const char *const arguments[] = {TIERBENCH_PATH,
+                                     "replay",
+                                     "--http",
+                                     address,
+                                     "--keys=5",
+                                     "--load=0",
+                                     "--warmup=0",
+                                     "--seconds=0.1",
+                                     "--rounds=100",
+                                     "--format=json",
+                                     "--output",
+                                     in_folder(path, "results"),
+                                     NULL};
+    struct process_result result = process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http",
+                                                    address, "--keys=5", "--requests=1", NULL);
+
+    process_result_free(&result);
+    pid_t pid = process_start(arguments, in_folder(log, "log"));
+    WAIT_UNTIL(http_metric(address, "tierkv_tiers_hits_hot_total") > 100);
+    cluster_node_kill(cluster, 0);
+    test_sleep_ms(1500); /* The outage */
+    assert_int_equal(kill(pid, SIGTERM), 0);
+    assert_int_equal(process_wait(pid, TIMEOUT_MS), 128 + SIGTERM);
+    char *text = whole_file_read(path, NULL);
+    assert_contains(text, " s in a row.");
+    assert_contains(text, "No request succeeded in ");
+    assert_contains(text, "The read rate of the cluster is");
+    assert_names(text, "The node ", address, " stopped answering.");
+    result = process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "compare", path, path, NULL);
+    char warning[64];
+    const char *count = strstr(text, "\"failed\": ");
+    assert_non_null(count);
+    snprintf(warning, sizeof(warning), "Warning: %ld of ", strtol(strchr(count, ' '), NULL, 10));
+    assert_contains(result.output, warning);
+    assert_contains(result.output, "Warning: no request succeeded in ");
+    process_result_free(&result);
+    free(text);
+    cluster_stop(cluster);
+}
+
+static void values_that_are_too_large_are_told_with_the_remedy(void **state)
+{
+    struct cluster *cluster = cluster_start(1, (const char *[]){"--max-value-bytes=100", NULL});
+    const char *address = cluster_address(cluster, 0);
+#define TOO_LARGE(load)                                                                            \
+    process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http", address, "--keys=1",          \
+                     "--value-bytes=101", "--read-share=0", "--requests=1", load, NULL)
+    struct process_result result = TOO_LARGE("--load=1");
+
+    assert_int_equal(result.status, 1);
+    assert_names(result.errors, "tierbench: loading: ", address,
+                 " refused a value of 101 bytes with status 413. Raise max-value-bytes of the "
+                 "nodes, or give a smaller --value-bytes.\n");
+    process_result_free(&result);
+    result = TOO_LARGE("--load=0");
+    assert_int_equal(result.status, 1);
+    assert_contains(result.output, "(status 413). Raise max-value-bytes");
+    process_result_free(&result);
+    cluster_stop(cluster);
+}
+
+static void a_dead_node_is_named_and_a_repeated_one_counts_once(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    const char *address = cluster_address(cluster, 0);
+    char dead[32], addresses[256];
+
+    snprintf(dead, sizeof(dead), "127.0.0.1:%u", port_free());
+    snprintf(addresses, sizeof(addresses), "%s,%s,http://%s/", address, dead, address);
+    struct process_result result = process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http",
+                                                    addresses, "--keys=5", "--requests=50", NULL);
+    assert_int_equal(result.status, 0);
+    assert_names(result.errors, "tierbench: ", dead, ": no answer");
+    assert_names(result.output, "The node ", dead, " did not answer at the start.");
+    assert_contains(result.output, "on 1 of the 2 nodes named");
+    process_result_free(&result);
+    cluster_stop(cluster);
+}
+
+static void a_measured_time_without_requests_is_told(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    char path[PATH_BYTES];
+
+    whole_file_write_text(in_folder(path, "trace"), "1.000000 [0 127.0.0.1:1] \"GET\" \"a\"\n"
+                                                    "3600.000000 [0 127.0.0.1:1] \"GET\" \"a\"\n");
+    struct process_result result = process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "replay", "--http",
+                                                    cluster_address(cluster, 0), "--speed=1",
+                                                    "--warmup=1", "--seconds=0.1", path, NULL);
+    assert_int_equal(result.status, 1);
+    assert_contains(result.output, "No request fell into the measured time. The trace pauses");
+    assert_null(strstr(result.output, "rate of the cluster"));
+    process_result_free(&result);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, temp_folder_set_up, tear_down)
@@ -265,6 +438,11 @@ int main(void)
         TEST(with_a_speed_latency_counts_from_the_planned_time),
         TEST(mistakes_are_told_before_a_node_is_asked),
         TEST(the_findings_name_keys_that_were_not_loaded_and_gaps_of_the_trace),
+        TEST(the_whole_rounds_outlive_their_cluster),
+        TEST(an_outage_is_told_across_rounds),
+        TEST(values_that_are_too_large_are_told_with_the_remedy),
+        TEST(a_dead_node_is_named_and_a_repeated_one_counts_once),
+        TEST(a_measured_time_without_requests_is_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -144,20 +144,46 @@ static void warn(const struct comparison *comparison, json_t *findings)
         results_say(findings, "Warning: the version of tierbench differs: %.40s in A, %.40s in B.",
                     version_of(a), version_of(b));
     }
-    for (size_t i = 0; i < 2; i++) {
-        if (json_number_value(json_object_get((i == 0 ? a : b)->root, "errors")) > 0) {
-            results_say(findings, "Warning: requests failed in %s. Its figures leave them out.",
-                        i == 0 ? "A" : "B");
+}
+
+/* Release 0.1.0 tells only "errors", of its single round. */
+static void warn_of_failures(const struct compare_side *side, const char *name, json_t *findings)
+{
+    const json_t *failures = json_object_get(side->root, "failures");
+    double failed = json_number_value(failures != NULL ? json_object_get(failures, "failed")
+                                                       : json_object_get(side->root, "errors"));
+    double requests = json_number_value(json_object_get(failures, "requests"));
+    double rounds = json_number_value(json_object_get(failures, "rounds_unanswered"));
+    const char *ended_by = json_string_value(json_object_get(failures, "ended_by"));
+
+    if (failed > 0) {
+        char all[TEXT_BYTES] = "";
+        if (requests >= failed) {
+            text_format(all, sizeof(all), " of %.15g", requests);
         }
+        results_say(findings,
+                    "Warning: %.15g%s request%s failed in %s. Its figures leave them out.", failed,
+                    all, fmax(failed, requests) > 1 ? "s" : "", name);
+    }
+    if (rounds > 0) {
+        results_say(findings, "Warning: no request succeeded in %.15g round%s of %s.", rounds,
+                    rounds > 1 ? "s" : "", name);
+    }
+    if (ended_by != NULL) {
+        results_say(findings, "Warning: %s ended early: %s", name, ended_by);
     }
 }
 
 void compare_findings(const struct comparison *comparison, json_t *findings)
 {
     const struct compare_row *row = NULL;
+    size_t n_before = json_array_size(findings);
 
-    if (count_rows(comparison, OUTCOME_NOISE, &row) + count_rows(comparison, OUTCOME_EQUAL, &row) ==
-        comparison->n_rows) {
+    warn_of_failures(comparison->a, "A", findings);
+    warn_of_failures(comparison->b, "B", findings);
+    size_t n_alike =
+        count_rows(comparison, OUTCOME_NOISE, &row) + count_rows(comparison, OUTCOME_EQUAL, &row);
+    if (n_alike == comparison->n_rows && json_array_size(findings) == n_before) {
         results_say(findings, "No difference between A and B is larger than noise.");
     }
     for (enum outcome outcome = 0; outcome < OUTCOMES; outcome++) {

@@ -14,6 +14,7 @@ void replay_counts_add(struct replay_counts *sum, const struct replay_counts *co
     sum->redirects += counts->redirects;
     sum->absent += counts->absent;
     sum->wrong += counts->wrong;
+    sum->unfinished += counts->unfinished;
 }
 
 uint64_t replay_counts_errors(const struct replay_counts *counts)

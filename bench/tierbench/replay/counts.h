@@ -12,8 +12,9 @@ struct replay_counts {
     struct latency latencies[REPLAY_CALLS]; /* Of calls with a good answer */
     uint64_t statuses[REPLAY_STATUS_MAX];   /* Final answers by status; 0: no answer */
     uint64_t redirects;
-    uint64_t absent; /* 404 where the trace deletes keys, which is no error */
-    uint64_t wrong;  /* Values that do not belong to their key */
+    uint64_t absent;     /* 404 where the trace deletes keys, which is no error */
+    uint64_t wrong;      /* Values that do not belong to their key */
+    uint64_t unfinished; /* Calls that still waited at the end, which is no error */
 };
 
 void replay_counts_add(struct replay_counts *sum, const struct replay_counts *counts);

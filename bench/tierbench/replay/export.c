@@ -5,6 +5,8 @@
 #include "tierbench/base/results.h"
 #include "tierbench/replay/findings.h"
 
+#include <math.h>
+
 /* Returns NULL if out of memory, like the functions below. */
 static json_t *json_of_count(const struct replay_report *report, uint64_t count)
 {
@@ -84,24 +86,44 @@ static json_t *json_of_tier_latency(const struct replay_report *report)
     return results_unless(error, object);
 }
 
+/* The shares are null if they are not known. */
+static json_t *json_of_interval(const struct replay_sample *from, const struct replay_sample *to)
+{
+    double hot = (double)(to->hot - from->hot), warm = (double)(to->warm - from->warm);
+    double cold = (double)(to->cold - from->cold), reads = fmax(hot + warm + cold, 1);
+    double seconds = to->seconds - from->seconds, failed = (double)(to->failures - from->failures);
+    double answered = fmax((double)(to->completed - from->completed) - failed, 0);
+    bool known = to->gaps == from->gaps;
+
+    return json_pack(
+        "{s:f, s:f, s:o, s:o, s:o, s:f}", "seconds", to->seconds, "requests_per_second",
+        answered / seconds, "share_hot", known ? json_real(hot / reads) : json_null(), "share_warm",
+        known ? json_real(warm / reads) : json_null(), "share_cold",
+        known ? json_real(cold / reads) : json_null(), "errors_per_second", failed / seconds);
+}
+
 static json_t *json_of_series(const struct replay_series *series)
 {
     json_t *array = json_array();
     int error = 0;
 
     for (size_t i = 1; i < series->n; i++) {
-        const struct replay_sample *from = &series->samples[i - 1], *to = &series->samples[i];
-        double hot = (double)(to->hot - from->hot), warm = (double)(to->warm - from->warm);
-        double cold = (double)(to->cold - from->cold);
-        double reads = hot + warm + cold > 0 ? hot + warm + cold : 1;
         error |= json_array_append_new(
-            array,
-            json_pack("{s:f, s:f, s:f, s:f, s:f}", "seconds", to->seconds, "requests_per_second",
-                      (double)(to->completed - from->completed) / (to->seconds - from->seconds),
-                      "share_hot", hot / reads, "share_warm", warm / reads, "share_cold",
-                      cold / reads));
+            array, json_of_interval(&series->samples[i - 1], &series->samples[i]));
     }
     return results_unless(error, array);
+}
+
+/* These counts are sums over all rounds. */
+static json_t *json_of_failures(const struct replay_report *report)
+{
+    uint64_t errors = replay_counts_errors(&report->counts);
+    uint64_t requests = errors + replay_counts_answered(&report->counts);
+
+    return json_pack("{s:I, s:I, s:I, s:o}", "failed", (json_int_t)errors, "requests",
+                     (json_int_t)requests, "rounds_unanswered",
+                     (json_int_t)report->rounds_unanswered, "ended_by",
+                     report->failure != NULL ? results_text(report->failure) : json_null());
 }
 
 json_t *replay_report_json(const struct replay_report *report)
@@ -134,6 +156,7 @@ json_t *replay_report_json(const struct replay_report *report)
          results_about_rounds("replay", !report->same_requests, report->seed, options->rounds)},
         {"findings", replay_report_findings(report)},
         {"notes", replay_report_notes(report)},
+        {"failures", json_of_failures(report)},
     };
     json_t *root = json_object();
     int error = 0;

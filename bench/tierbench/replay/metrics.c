@@ -86,9 +86,9 @@ static void on_metrics(struct h2_request *request)
     *(bool *)request->owner = true;
 }
 
-/* Reads the text of /metrics, at most ANSWER_BYTES_MAX bytes and a NUL. Returns false without an
- * answer. */
-static bool fetch_metrics(const char *address, unsigned timeout_ms, char *answer)
+/* Reads the text of /metrics, at most ANSWER_BYTES_MAX bytes and a NUL. Returns the status, or 0
+ * without an answer. */
+static int fetch_metrics(const char *address, unsigned timeout_ms, char *answer)
 {
     struct h2_client *client = NULL;
     bool done = false;
@@ -100,7 +100,7 @@ static bool fetch_metrics(const char *address, unsigned timeout_ms, char *answer
                                  .owner = &done};
 
     if (h2_client_open(address, timeout_ms, &client) != 0) {
-        return false;
+        return 0;
     }
     if (h2_client_submit(client, &request)) {
         for (unsigned polls = 0; polls < POLLS_MAX && h2_client_work(client) && !done; polls++) {
@@ -111,12 +111,9 @@ static bool fetch_metrics(const char *address, unsigned timeout_ms, char *answer
         }
     }
     h2_client_close(client);
-    if (request.status != 200) {
-        return false;
-    }
     answer[request.answer_bytes < ANSWER_BYTES_MAX ? request.answer_bytes : ANSWER_BYTES_MAX] =
         '\0';
-    return true;
+    return request.status;
 }
 
 static bool add_growth(uint64_t *sum, uint64_t before, uint64_t after)
@@ -142,18 +139,19 @@ bool replay_hits_add(struct replay_hits *sum, const struct replay_hits *before,
     return grown;
 }
 
-size_t replay_metrics_ask(const struct replay_options *options, struct replay_hits *ret_hits)
+size_t replay_metrics_ask(const struct replay_options *options, double timeout_seconds,
+                          struct replay_reading *ret_reading)
 {
-    static const struct replay_hits none;
     char *answer = malloc(ANSWER_BYTES_MAX + 1);
     size_t n = 0;
 
-    *ret_hits = none;
+    memset(ret_reading, 0, sizeof(*ret_reading));
     for (size_t i = 0; answer != NULL && i < options->n_addresses; i++) {
-        if (fetch_metrics(options->addresses[i], (unsigned)(options->timeout * 1000), answer)) {
-            struct replay_hits found;
-            replay_metrics_parse(answer, &found);
-            n += replay_hits_add(ret_hits, &none, &found);
+        ret_reading->statuses[i] =
+            fetch_metrics(options->addresses[i], (unsigned)(timeout_seconds * 1000), answer);
+        if (ret_reading->statuses[i] == 200) {
+            replay_metrics_parse(answer, &ret_reading->hits[i]);
+            n++;
         }
     }
     free(answer);

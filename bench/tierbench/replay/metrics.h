@@ -22,9 +22,16 @@ struct replay_hits {
     struct replay_histogram latencies[REPLAY_TIERS];
 };
 
-/* Adds up the counters of the nodes in --http. Returns the number of nodes that answered. Blocks
- * for each at most for --timeout and the time to connect. */
-size_t replay_metrics_ask(const struct replay_options *options, struct replay_hits *ret_hits);
+/* What each node of --http told at one time. */
+struct replay_reading {
+    int statuses[REPLAY_TARGETS_MAX];            /* 0: no answer */
+    struct replay_hits hits[REPLAY_TARGETS_MAX]; /* Only with status 200 */
+};
+
+/* Returns the number of nodes that told their counters. Blocks for each node at most for
+ * `timeout_seconds` and the time to connect. */
+size_t replay_metrics_ask(const struct replay_options *options, double timeout_seconds,
+                          struct replay_reading *ret_reading);
 
 /* Adds what was counted between `before` and `after` to *sum. Returns false if a counter has
  * fallen, as after a restart; *sum then has no meaning. */

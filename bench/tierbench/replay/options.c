@@ -22,11 +22,23 @@ static const struct option_table table = {
              "\n"
              "Measures a running cluster over HTTP/2 with the load of `tierbench run`.\n"
              "Requests go to all nodes in turn. After a redirect, a thread remembers the\n"
-             "leader. The exit code is 1 if an answer was wrong, or if no answer came.\n",
+             "leader. The exit code is 1 if an answer was wrong, if no answer came, or if\n"
+             "the keys could not be loaded.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
 };
 
+static bool is_named(const struct replay_options *options, const char *address)
+{
+    for (size_t i = 0; i < options->n_addresses; i++) {
+        if (strcmp(options->addresses[i], address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A repeated address counts once. */
 static int split_addresses(struct replay_options *options)
 {
     for (const char *text = options->http; *text != '\0';) {
@@ -41,7 +53,7 @@ static int split_addresses(struct replay_options *options)
             return options_refuse("http", options->http,
                                   "give an address such as http://host:8091");
         }
-        options->n_addresses++;
+        options->n_addresses += !is_named(options, options->addresses[options->n_addresses]);
         text += length + (text[length] == ',');
     }
     return options->n_addresses > 0 ? 0 : options_refuse("http", "", "give the address of a node");

@@ -2,7 +2,7 @@
  * threads that load end before those that measure begin. The main thread only watches the time.
  *
  * A signal ends the process at once during the first round. Later it ends only the current round;
- * the whole ones are reported first. */
+ * the whole ones are reported first. So they are if a later round cannot load its keys. */
 #include "tierbench/replay/replay.h"
 
 #include "tierbench/base/clock.h"
@@ -10,6 +10,7 @@
 #include "tierbench/base/pace.h"
 #include "tierbench/base/text.h"
 #include "tierbench/replay/files.h"
+#include "tierbench/replay/loading.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,6 +27,22 @@ static bool calls_completed(struct replay *replay, uint64_t calls)
     return calls > 0 && atomic_load_explicit(&replay->completed, memory_order_relaxed) >= calls;
 }
 
+/* The requests have run for another `passed_ns`. */
+static void watch_silence(struct replay *replay, uint64_t passed_ns)
+{
+    uint64_t good = atomic_load(&replay->completed);
+
+    good -= atomic_load(&replay->failures);
+    replay->silent_ns += passed_ns;
+    if ((int64_t)(good - replay->answered) > 0) {
+        replay->answered = good;
+        replay->silent_ns = 0;
+    } else if (atomic_load(&replay->phase) == REPLAY_MEASURE &&
+               replay->silent_ns > replay->silence_ns) {
+        replay->silence_ns = replay->silent_ns;
+    }
+}
+
 /* Watches until `until_ns` on the clock, until `calls` calls have ended (0: no such limit), or
  * until a failure. */
 static void watch_workers(struct replay *replay, const char *doing, uint64_t until_ns,
@@ -33,21 +50,15 @@ static void watch_workers(struct replay *replay, const char *doing, uint64_t unt
 {
     bool shown = isatty(STDERR_FILENO) != 0;
     const struct timespec pause = {.tv_nsec = WATCH_NS};
-    uint64_t answered = 0, answered_ns = clock_now_ns();
+    uint64_t watched_ns = clock_now_ns();
 
     for (uint64_t i = 0; clock_now_ns() < until_ns && !atomic_load(&replay->failed) &&
                          !calls_completed(replay, calls);
          i++) {
         nanosleep(&pause, NULL);
-        uint64_t good = atomic_load(&replay->completed), now_ns = clock_now_ns();
-        good -= atomic_load(&replay->failures);
-        if ((int64_t)(good - answered) > 0) {
-            answered = good;
-            answered_ns = now_ns;
-        } else if (atomic_load(&replay->phase) == REPLAY_MEASURE &&
-                   now_ns - answered_ns > replay->silence_ns) {
-            replay->silence_ns = now_ns - answered_ns;
-        }
+        uint64_t now_ns = clock_now_ns();
+        watch_silence(replay, now_ns - watched_ns);
+        watched_ns = now_ns;
         if (ending_signal() != 0) {
             atomic_store(&replay->failed, true);
             atomic_store(&replay->phase, REPLAY_STOP);
@@ -73,6 +84,7 @@ static struct replay_worker **start_workers(struct replay *replay)
     }
     atomic_store(&replay->completed, 0);
     atomic_store(&replay->failures, 0);
+    replay->answered = 0;
     for (uint64_t i = 0; i < n && !atomic_load(&replay->failed); i++) {
         workers[i] = replay_worker_start(replay, i);
     }
@@ -102,6 +114,7 @@ static void load_cluster(struct replay *replay, struct replay_counts *counts, do
 
     watch_workers(replay, "loading", UINT64_MAX, replay->source->keys);
     join_workers(replay, workers, counts);
+    replay->silent_ns = 0;
     *ret_seconds = seconds_since(began_ns);
 }
 
@@ -148,25 +161,57 @@ static void add_calls(struct replay_report *report, const struct replay_counts *
             figure_add(&report->figures[ids[call][2]], latency_quantile_us(latency, 0.99));
         }
     }
+    if (replay_counts_answered(counts) == 0) {
+        bool sent = replay_counts_errors(counts) + counts->unfinished > 0;
+        report->rounds_unanswered += sent;
+        report->rounds_idle += !sent;
+    }
     replay_counts_add(&report->counts, counts);
     report->seconds += seconds;
 }
 
-/* If a node has disappeared or restarted in any round, the differences have no meaning. */
-static void add_hits(struct replay_report *report, const struct replay_hits *before,
-                     const struct replay_hits *after, bool same_nodes)
+/* Returns the growth of the nodes' counters. If a node has disappeared or restarted in any round,
+ * it has no meaning. */
+static struct replay_hits add_nodes(struct replay_report *report,
+                                    const struct replay_reading *before,
+                                    const struct replay_reading *after)
+{
+    struct replay_hits grown = {0};
+    size_t n_counted = 0;
+
+    for (size_t i = 0; i < report->options->n_addresses; i++) {
+        struct replay_node *node = &report->nodes[i];
+        bool began = before->statuses[i] == 200, ended = after->statuses[i] == 200;
+        node->lost |= began ? !ended : !node->absent;
+        node->restarted |= report->series.restarted[i];
+        if (began && ended) {
+            node->restarted |= !replay_hits_add(&grown, &before->hits[i], &after->hits[i]);
+            n_counted++;
+        }
+        if (began && !ended) {
+            report->hits_unknown = "a node did not answer at the end";
+        } else if (node->restarted) {
+            report->hits_unknown = "a node restarted during the measurement";
+        } else if (!began && ended) {
+            report->hits_unknown = "a node did not answer at the start";
+        }
+    }
+    if (n_counted == 0 && report->hits_unknown == NULL) {
+        report->hits_unknown = "no node answered";
+    }
+    report->nodes_counted = n_counted < report->nodes_counted ? n_counted : report->nodes_counted;
+    return grown;
+}
+
+static void add_hits(struct replay_report *report, const struct replay_hits *grown)
 {
     static const enum figure_id ids[REPLAY_TIERS] = {FIGURE_share_hot, FIGURE_share_warm,
                                                      FIGURE_share_cold};
-    const uint64_t hits[REPLAY_TIERS] = {after->hot - before->hot, after->warm - before->warm,
-                                         after->cold - before->cold};
+    static const struct replay_hits none;
+    const uint64_t hits[REPLAY_TIERS] = {grown->hot, grown->warm, grown->cold};
     uint64_t reads = hits[0] + hits[1] + hits[2];
 
-    if (!same_nodes) {
-        report->hits_unknown = "a node did not answer at the end";
-    } else if (!replay_hits_add(&report->hits, before, after)) {
-        report->hits_unknown = "a node restarted during the measurement";
-    }
+    (void)replay_hits_add(&report->hits, &none, grown);
     for (size_t tier = 0; tier < REPLAY_TIERS; tier++) {
         if (report->hits_unknown != NULL) {
             report->figures[ids[tier]].n = 0;
@@ -181,9 +226,10 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
 {
     const struct replay_options *options = replay->options;
     struct replay_counts counts = {0};
-    struct replay_hits before, after;
+    struct replay_reading before, after;
     double seconds = 0, load_seconds = 0;
 
+    replay->round = round;
     replay->seed = options->source.seed + round;
     if (!report->same_requests &&
         source_begin_round(replay->source, &options->source, round) != 0) {
@@ -194,12 +240,12 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
     if (atomic_load(&replay->failed)) {
         return;
     }
-    size_t n_nodes = replay_metrics_ask(options, &before);
+    replay_metrics_ask(options, options->timeout, &before);
     source_rewind(replay->source);
     atomic_store(&replay->completed, 0);
     replay->began_ns = clock_now_ns();
     if (round == 0 && (options->json || options->report[0] != '\0')) {
-        replay_series_start(&report->series, replay, &before, n_nodes);
+        replay_series_start(&report->series, replay, &before);
     }
     measure_cluster(replay, &counts, &seconds);
     double seconds_all = seconds_since(replay->began_ns);
@@ -211,21 +257,61 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
     report->sent_least = round == 0 || sent < report->sent_least ? sent : report->sent_least;
     report->sent_most = sent > report->sent_most ? sent : report->sent_most;
     report->silence_seconds = (double)replay->silence_ns / NS_PER_SECOND;
-    report->nodes_counted = n_nodes;
     report->load_seconds += load_seconds;
     add_calls(report, &counts, seconds);
-    bool same_nodes = replay_metrics_ask(options, &after) == n_nodes && n_nodes > 0;
-    add_hits(report, &before, &after, same_nodes);
-    if (round == 0 && report->series.n > 0 && report->hits_unknown == NULL) {
+    replay_metrics_ask(options, options->timeout, &after);
+    if (round == 0 && report->series.n > 0) {
         replay_series_finish(&report->series, &after, seconds_all);
     }
+    struct replay_hits grown = add_nodes(report, &before, &after);
+    add_hits(report, &grown);
+}
+
+/* Names each node that does not answer, and fails if none does. */
+static void find_nodes(struct replay *replay, struct replay_report *report)
+{
+    const struct replay_options *options = replay->options;
+    struct replay_reading reading;
+    char why[REPLAY_FAILURE_BYTES];
+
+    report->nodes_counted = replay_metrics_ask(options, options->timeout, &reading);
+    for (size_t i = 0; i < options->n_addresses; i++) {
+        int status = reading.statuses[i];
+        report->nodes[i].absent = status != 200;
+        if (status == 0 && report->nodes_counted > 0) {
+            replay_warn(options->addresses[i], "no answer to GET /metrics; the replay goes on");
+        } else if (status != 0 && status != 200) {
+            text_format(why, sizeof(why), "GET /metrics got status %d.%s", status,
+                        replay_remedy(status));
+            replay_warn(options->addresses[i], why);
+        }
+    }
+    if (report->nodes_counted == 0) {
+        replay_fail(replay, options->http, "no node answers GET /metrics over HTTP/2");
+    }
+}
+
+/* Returns the exit status. */
+static int write_report(const struct replay *replay, struct replay_report *report)
+{
+    report->interrupted = atomic_load(&replay->failed);
+    if (replay->failure[0] != '\0') {
+        report->failure = replay->failure;
+    } else if (report->interrupted && ending_signal() == 0) {
+        report->failure = "its trace could not be made.";
+    }
+    bool answered = report->counts.statuses[200] > 0;
+    if (!answered && report->options->output[0] != '\0') {
+        replay_warn(report->options->output, "no request succeeded; the findings there say more");
+    }
+    bool good = answered && report->counts.wrong == 0 && report->failure == NULL;
+    return replay_files_write(report) == 0 && good ? 0 : 1;
 }
 
 static int run_replay(const struct replay_options *options, struct source *source)
 {
     struct replay replay = {.options = options, .source = source};
     struct replay_report *report = calloc(1, sizeof(*report));
-    struct replay_hits hits;
     int result = 1;
 
     if (report == NULL) {
@@ -240,9 +326,7 @@ static int run_replay(const struct replay_options *options, struct source *sourc
                             (source->from_trace && options->load == 0 && options->rounds > 1);
     report->seed = source_seed(source, &options->source);
     source_describe(source, &options->source, report->load, sizeof(report->load));
-    if (replay_metrics_ask(options, &hits) == 0) {
-        replay_fail(&replay, options->http, "no node answers GET /metrics over HTTP/2");
-    }
+    find_nodes(&replay, report);
     struct replay_options done = *options;
     for (done.rounds = 0; done.rounds < options->rounds && !atomic_load(&replay.failed);) {
         if (options->rounds > 1 && isatty(STDERR_FILENO) != 0) {
@@ -254,11 +338,9 @@ static int run_replay(const struct replay_options *options, struct source *sourc
         run_round(&replay, done.rounds, report);
         done.rounds += !atomic_load(&replay.failed);
     }
-    if (!atomic_load(&replay.failed) || ending_signal() != 0) {
+    if (done.rounds > 0) {
         report->options = &done;
-        report->interrupted = done.rounds < options->rounds;
-        bool good = report->counts.wrong == 0 && report->counts.statuses[200] > 0;
-        result = replay_files_write(report) == 0 && good ? 0 : 1;
+        result = write_report(&replay, report);
     }
     free(report);
     return result;

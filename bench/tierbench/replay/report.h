@@ -5,6 +5,13 @@
 #include "tierbench/base/figure.h"
 #include "tierbench/replay/series.h"
 
+/* What /metrics has shown of a node. */
+struct replay_node {
+    bool absent; /* It did not answer before the first round */
+    bool lost;   /* It answered, and later did not */
+    bool restarted;
+};
+
 /* Counts and durations are sums over all rounds. */
 struct replay_report {
     const struct replay_options *options;
@@ -13,6 +20,9 @@ struct replay_report {
     bool same_requests;             /* In each round */
     uint64_t seed;                  /* Else: that of the first round */
     bool interrupted;               /* `options` has only the rounds that were finished */
+    const char *failure;            /* Then: the cause; NULL for a signal */
+    uint64_t rounds_unanswered;     /* With requests, but without a good answer */
+    uint64_t rounds_idle;           /* Without a request in the measured time */
     const struct trace *trace;      /* All zeros if the load has none */
     uint64_t sent_least, sent_most; /* In a round */
     double silence_seconds;         /* Longest time without a good answer */
@@ -21,7 +31,8 @@ struct replay_report {
     double seconds;
     struct replay_hits hits;  /* During the requests, for the nodes given by --http */
     const char *hits_unknown; /* Why they are not known, in a few words; NULL if they are */
-    size_t nodes_counted;
+    size_t nodes_counted;     /* The fewest of any round */
+    struct replay_node nodes[REPLAY_TARGETS_MAX];
     struct figure_values figures[FIGURES_N];
     struct replay_series series; /* Of the first round */
 };

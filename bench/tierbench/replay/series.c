@@ -3,16 +3,45 @@
 
 #include "tierbench/base/clock.h"
 
+#include <math.h>
 #include <string.h>
 
-static void add_sample(struct replay_series *series, const struct replay_hits *hits, double seconds)
+#define ASK_SECONDS_MIN 1 /* A node that hangs delays a sample by this or by one interval */
+
+static void add_reading(struct replay_series *series, const struct replay_reading *reading)
 {
-    if (series->n > 0) {
-        const struct replay_sample *last = &series->samples[series->n - 1];
-        if (seconds <= last->seconds || hits->hot < last->hot || hits->warm < last->warm ||
-            hits->cold < last->cold) {
-            return;
+    struct replay_hits grown = {0};
+    bool any = false, steady = true;
+
+    for (size_t i = 0; i < series->replay->options->n_addresses; i++) {
+        bool answers = reading->statuses[i] == 200;
+        steady &= answers == (series->last.statuses[i] == 200);
+        series->last.statuses[i] = reading->statuses[i];
+        if (!answers) {
+            continue;
         }
+        if (!replay_hits_add(&grown, &series->last.hits[i], &reading->hits[i])) {
+            series->restarted[i] = true;
+            steady = false;
+        }
+        series->last.hits[i] = reading->hits[i];
+        any = true;
+    }
+    if (any && steady) {
+        series->sums.hot += grown.hot;
+        series->sums.warm += grown.warm;
+        series->sums.cold += grown.cold;
+    } else {
+        series->sums.gaps++;
+    }
+}
+
+static void add_sample(struct replay_series *series, const struct replay_reading *reading,
+                       double seconds)
+{
+    add_reading(series, reading);
+    if (seconds <= series->samples[series->n - 1].seconds) {
+        return;
     }
     if (series->n == REPLAY_SAMPLES_MAX) {
         series->n /= 2;
@@ -21,9 +50,10 @@ static void add_sample(struct replay_series *series, const struct replay_hits *h
         }
         series->interval *= 2;
     }
-    uint64_t completed = series->n > 0 ? atomic_load(&series->replay->completed) : 0;
-    series->samples[series->n++] =
-        (struct replay_sample){seconds, completed, hits->hot, hits->warm, hits->cold};
+    series->sums.seconds = seconds;
+    series->sums.completed = atomic_load(&series->replay->completed);
+    series->sums.failures = atomic_load(&series->replay->failures);
+    series->samples[series->n++] = series->sums;
 }
 
 /* Waits for the next whole interval. Returns false if the series has been stopped. */
@@ -46,26 +76,27 @@ static bool wait_for_turn(struct replay_series *series)
 static void *take_samples(void *argument)
 {
     struct replay_series *series = argument;
+    const struct replay_options *options = series->replay->options;
 
     while (wait_for_turn(series)) {
-        struct replay_hits hits;
-        if (replay_metrics_ask(series->replay->options, &hits) == series->n_nodes) {
-            add_sample(series, &hits,
-                       (double)(clock_now_ns() - series->replay->began_ns) / NS_PER_SECOND);
-        }
+        struct replay_reading reading;
+        replay_metrics_ask(options, fmin(options->timeout, fmax(series->interval, ASK_SECONDS_MIN)),
+                           &reading);
+        add_sample(series, &reading,
+                   (double)(clock_now_ns() - series->replay->began_ns) / NS_PER_SECOND);
     }
     return NULL;
 }
 
 void replay_series_start(struct replay_series *series, struct replay *replay,
-                         const struct replay_hits *before, size_t n_nodes)
+                         const struct replay_reading *before)
 {
     pthread_condattr_t attributes;
 
     series->replay = replay;
-    series->n_nodes = n_nodes;
     series->interval = replay->options->interval;
-    add_sample(series, before, 0);
+    series->last = *before;
+    series->n = 1;
     pthread_mutex_init(&series->lock, NULL);
     pthread_condattr_init(&attributes);
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
@@ -93,7 +124,7 @@ void replay_series_stop(struct replay_series *series)
     pthread_mutex_destroy(&series->lock);
 }
 
-void replay_series_finish(struct replay_series *series, const struct replay_hits *after,
+void replay_series_finish(struct replay_series *series, const struct replay_reading *after,
                           double seconds)
 {
     /* Rates over a very short interval mean little. */

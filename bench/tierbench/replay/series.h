@@ -1,4 +1,4 @@
-/* How the shares of the tiers change during a replay. A thread of its own asks the nodes, so that a
+/* How the rates and the shares of the tiers change during a replay. A thread of its own asks the nodes, so that a
  * slow answer cannot delay the end of the measurement. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_SERIES_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_SERIES_H
@@ -13,18 +13,21 @@
 
 struct replay_sample {
     double seconds; /* Since the requests began, warm-up included */
-    uint64_t completed;
+    uint64_t completed, failures;
     uint64_t hot, warm, cold;
+    uint64_t gaps; /* Grows with each interval in which the reads of the tiers are not known */
 };
 
 /* Begin with all zeros. Read the samples only after replay_series_stop(). */
 struct replay_series {
     struct replay_sample samples[REPLAY_SAMPLES_MAX];
     size_t n;
+    bool restarted[REPLAY_TARGETS_MAX]; /* A counter of this node has fallen */
 
     /* For series.c only: */
     struct replay *replay;
-    size_t n_nodes;
+    struct replay_sample sums;
+    struct replay_reading last; /* The last statuses, and the last hits that each node told */
     double interval;
     pthread_t thread;
     pthread_mutex_t lock;
@@ -32,17 +35,16 @@ struct replay_series {
     bool runs;
 };
 
-/* Begins with the counters from before the requests, which `n_nodes` nodes have told. A sample is
- * left out if another number of nodes answers, or if a node has restarted. Calls replay_fail() if
- * there can be no thread. */
+/* Begins with the counters from before the requests. An interval is a gap if no node answers, or if
+ * a node leaves, returns or restarts in it. Calls replay_fail() if there can be no thread. */
 void replay_series_start(struct replay_series *series, struct replay *replay,
-                         const struct replay_hits *before, size_t n_nodes);
+                         const struct replay_reading *before);
 
 /* Ends the thread, if there is one. */
 void replay_series_stop(struct replay_series *series);
 
 /* Adds the last sample, after replay_series_stop(). */
-void replay_series_finish(struct replay_series *series, const struct replay_hits *after,
+void replay_series_finish(struct replay_series *series, const struct replay_reading *after,
                           double seconds);
 
 #endif

@@ -20,8 +20,12 @@ static void table_hits(const struct replay_report *report, FILE *out)
         fprintf(out, "reads answered by, and moved there: unknown: %s\n", report->hits_unknown);
         return;
     }
-    fprintf(out, "reads answered by, on the %s named: hot %.2f %%, warm %.2f %%, cold %.2f %%\n",
-            text_count(report->nodes_counted, "node").text,
+    fputs("reads answered by, on ", out);
+    if (report->nodes_counted < report->options->n_addresses) {
+        fprintf(out, "%zu of ", report->nodes_counted);
+    }
+    fprintf(out, "the %s named: hot %.2f %%, warm %.2f %%, cold %.2f %%\n",
+            text_count(report->options->n_addresses, "node").text,
             reads > 0 ? 100 * (double)hits->hot / reads : 0,
             reads > 0 ? 100 * (double)hits->warm / reads : 0,
             reads > 0 ? 100 * (double)hits->cold / reads : 0);

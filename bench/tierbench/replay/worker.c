@@ -5,7 +5,7 @@
  * redirected call goes on at the named node.
  *
  * If a connection breaks, or brings no answer during --timeout, its calls fail. The next call opens
- * it again. While loading, a call is repeated until the answer is 200.
+ * it again. While loading, a call is repeated until the answer is 200, or loading.h gives up.
  *
  * With --speed a request waits for its time, and its latency counts from then. So a slow cluster
  * cannot hide its delays by holding back the next requests.
@@ -14,6 +14,8 @@
 
 #include "tierbench/base/clock.h"
 #include "tierbench/base/pace.h"
+#include "tierbench/base/text.h"
+#include "tierbench/replay/loading.h"
 #include "tiers/tiers.h"
 
 #include <assert.h>
@@ -24,12 +26,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define NS_PER_MS       1000000u
 #define POLL_TIMEOUT_MS 20
 #define REST_MS         20 /* Pause after a node refused or was out of reach */
 #define REDIRECTS_MAX   8
-#define LOAD_TRIES_MAX  1000
 #define PATH_BYTES      80
 
 struct target {
@@ -46,7 +48,6 @@ struct call {
     uint64_t number; /* Of the key */
     char op;
     unsigned redirects;
-    unsigned tries;
     size_t target;
     uint64_t began_ns;
     char path[PATH_BYTES];
@@ -64,6 +65,7 @@ struct replay_worker {
     size_t next_target;
     size_t leader; /* REPLAY_TARGETS_MAX if not known */
     bool loads;
+    bool ended;     /* Its unfinished calls count nowhere */
     bool exhausted; /* No requests are left */
     bool paced;     /* Requests follow the trace's clock */
     bool holds;     /* `held` was taken from the source, and is not yet begun */
@@ -75,15 +77,26 @@ struct replay_worker {
     uint64_t n_under_way;
     uint64_t next_version;
     uint64_t rests_until_ns;
+    struct replay_loading loading;
     struct replay_counts counts;
 };
 
 static void send_call(struct call *call);
 
+void replay_warn(const char *what, const char *why)
+{
+    char line[2 * REPLAY_FAILURE_BYTES];
+
+    text_format(line, sizeof(line), "%s: %s", what, why);
+    text_make_printable(line);
+    fprintf(stderr, "%stierbench: %s\n", isatty(STDERR_FILENO) != 0 ? "\r\033[K" : "", line);
+}
+
 void replay_fail(struct replay *replay, const char *what, const char *why)
 {
     if (!atomic_exchange(&replay->failed, true)) {
-        fprintf(stderr, "tierbench: %s: %s\n", what, why);
+        text_format(replay->failure, sizeof(replay->failure), "%s: %s", what, why);
+        replay_warn(what, why);
     }
     atomic_store(&replay->phase, REPLAY_STOP);
 }
@@ -156,6 +169,21 @@ static void call_finish(struct call *call, int status)
     bool absent = status == 404 && call->op == 'r' && worker->replay->source->deletes;
 
     worker->n_under_way--;
+    if (worker->ended) {
+        return;
+    }
+    if (worker->loads && status != 200) {
+        call->next_free = worker->again;
+        worker->again = call;
+        worker->rests_until_ns = clock_now_ns() + (uint64_t)REST_MS * NS_PER_MS;
+        replay_loading_refused(&worker->loading, worker->replay,
+                               worker->targets[call->target].address, status,
+                               call->request.body_bytes);
+        return;
+    }
+    if (worker->loads) {
+        replay_loading_advance(&worker->loading);
+    }
     if (status != 200 && !absent) {
         atomic_fetch_add_explicit(&worker->replay->failures, 1, memory_order_relaxed);
     }
@@ -163,15 +191,6 @@ static void call_finish(struct call *call, int status)
         atomic_fetch_add_explicit(&worker->replay->completed, 1, memory_order_relaxed) + 1;
     if (completed == worker->replay->source->requests_max) {
         worker->replay->ended_ns = clock_now_ns();
-    }
-    if (worker->loads && status != 200) {
-        call->next_free = worker->again;
-        worker->again = call;
-        worker->rests_until_ns = clock_now_ns() + (uint64_t)REST_MS * NS_PER_MS;
-        if (++call->tries > LOAD_TRIES_MAX) {
-            replay_fail(worker->replay, "loading", "a key was refused several times");
-        }
-        return;
     }
     if (status == 200 && call->op == 'r' &&
         !workload_value_belongs(call->number, call->head, call->request.answer_bytes)) {
@@ -287,7 +306,6 @@ static void begin_call(struct call *call, uint64_t number, char op)
     call->number = number;
     call->op = op;
     call->redirects = 0;
-    call->tries = 0;
     call->began_ns = worker->paced ? worker->due_ns : clock_now_ns();
     call->request = (struct h2_request){.method = op == 'r'   ? "GET"
                                                   : op == 'd' ? "DELETE"
@@ -425,7 +443,7 @@ static void *run_worker(void *argument)
 
 static void worker_free(struct replay_worker *worker)
 {
-    /* Ends the unfinished calls, which count nowhere. */
+    worker->ended = true;
     for (size_t i = 0; i < worker->n_targets; i++) {
         disconnect(&worker->targets[i]);
     }
@@ -450,6 +468,7 @@ struct replay_worker *replay_worker_start(struct replay *replay, uint64_t number
     worker->paced = !worker->loads && options->speed > 0;
     worker->leader = REPLAY_TARGETS_MAX;
     worker->next_target = number;
+    replay_loading_advance(&worker->loading);
     source_cursor_init(&worker->cursor, replay->seed + number * 7919);
     for (size_t i = 0; i < options->n_addresses; i++) {
         (void)target_of(worker, options->addresses[i]);
@@ -482,6 +501,7 @@ void replay_worker_join(struct replay_worker *worker, struct replay_counts *coun
         return;
     }
     pthread_join(worker->thread, NULL);
+    worker->counts.unfinished = worker->n_under_way;
     replay_counts_add(counts, &worker->counts);
     worker_free(worker);
 }

@@ -7,20 +7,29 @@
 
 #include <stdatomic.h>
 
+#define REPLAY_FAILURE_BYTES 800
+
 enum replay_phase { REPLAY_LOAD, REPLAY_WARMUP, REPLAY_MEASURE, REPLAY_STOP };
 
 struct replay {
     const struct replay_options *options;
     struct source *source;
+    uint64_t round;        /* From 0 */
     uint64_t seed;         /* Of this round */
     uint64_t began_ns;     /* Of its requests; the start of the trace's clock */
     uint64_t ended_ns;     /* With --requests: when the last call ended. Read it after the joins */
     _Atomic uint64_t load; /* Next key to load */
     _Atomic int phase;
     _Atomic bool failed;        /* A message is on stderr */
-    _Atomic uint64_t completed; /* Calls with any outcome, for the progress */
+    _Atomic uint64_t completed; /* Calls that have ended, for the progress */
     _Atomic uint64_t failures;  /* Those of them that failed */
-    uint64_t silence_ns; /* Longest time of the measurement without a good answer; main thread */
+    _Atomic bool told_of_waiting;
+    char failure[REPLAY_FAILURE_BYTES]; /* Of replay_fail(). Read it after the joins */
+
+    /* For the main thread: */
+    uint64_t answered;   /* Good answers of these workers that it has seen */
+    uint64_t silent_ns;  /* Time of requests since the last one, also in earlier rounds */
+    uint64_t silence_ns; /* The most of that during a measurement */
 };
 
 struct replay_worker;
@@ -31,6 +40,9 @@ struct replay_worker *replay_worker_start(struct replay *replay, uint64_t number
 
 /* Waits for the worker's end, adds its counts, and frees it. `worker` may be NULL. */
 void replay_worker_join(struct replay_worker *worker, struct replay_counts *counts);
+
+/* Prints a line on stderr, in place of the progress. Any thread. */
+void replay_warn(const char *what, const char *why);
 
 /* Prints the first failure and ends the replay. Any thread. */
 void replay_fail(struct replay *replay, const char *what, const char *why);

@@ -84,8 +84,35 @@ static void draw_shares(struct page *page, const json_t *results)
     }
 }
 
-static void draw_rate(struct page *page, const json_t *series)
+/* Each point is the mean of a member in `stride` samples. */
+static void add_rate(struct lines *chart, const json_t *series, size_t stride, const char *member)
 {
+    size_t n = json_array_size(series);
+
+    for (size_t first = 0; first < n; first += stride) {
+        size_t end = first + stride < n ? first + stride : n;
+        double sum = 0;
+        for (size_t i = first; i < end; i++) {
+            sum += member_number(json_array_get(series, i), member);
+        }
+        lines_add_point(chart, member_number(json_array_get(series, end - 1), "seconds"),
+                        estimate_exact(sum / (double)(end - first)));
+    }
+}
+
+static bool has_errors(const json_t *series)
+{
+    for (size_t i = 0; i < json_array_size(series); i++) {
+        if (member_number(json_array_get(series, i), "errors_per_second") > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void draw_rate(struct page *page, const json_t *results)
+{
+    const json_t *series = json_object_get(results, "series");
     struct axis x = axis_make("Time", NUMBER_SECONDS, false);
     size_t n = json_array_size(series), stride = (n + STEPS_MAX - 1) / STEPS_MAX;
 
@@ -97,20 +124,18 @@ static void draw_rate(struct page *page, const json_t *series)
     if (chart == NULL) {
         return;
     }
-    lines_add(chart, "requests", svg_style_of(1));
-    for (size_t first = 0; first < n; first += stride) {
-        size_t end = first + stride < n ? first + stride : n;
-        double sum = 0;
-        for (size_t i = first; i < end; i++) {
-            sum += member_number(json_array_get(series, i), "requests_per_second");
-        }
-        lines_add_point(chart, member_number(json_array_get(series, end - 1), "seconds"),
-                        estimate_exact(sum / (double)(end - first)));
+    lines_add(chart, "answered", svg_style_of(1));
+    add_rate(chart, series, stride, "requests_per_second");
+    if (has_errors(series)) {
+        lines_add(chart, "failed", svg_style_of(2));
+        add_rate(chart, series, stride, "errors_per_second");
     }
     axis_include(&chart->x, 0);
     axis_include(&chart->y, 0);
     lines_figure(page, chart, "Requests over time",
-                 "Each point covers the time since the point before it.");
+                 measured_rounds(results) > 1
+                     ? "The first round only. Each point covers the time since the point before it."
+                     : "Each point covers the time since the point before it.");
     free(chart);
 }
 
@@ -163,7 +188,7 @@ void page_of_replay(struct page *page, const json_t *results)
     measured_latencies(page, calls, 2, "Latency for the client");
     draw_tier_latencies(page, json_object_get(results, "tier_latency"));
     draw_shares(page, results);
-    draw_rate(page, json_object_get(results, "series"));
+    draw_rate(page, results);
     measured_comparison(page, &results, 1);
     measured_tables(page, &results, 1);
     write_statuses(page, json_object_get(results, "statuses"), measured_rounds(results) > 1);

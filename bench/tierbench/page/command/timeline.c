@@ -1,5 +1,5 @@
 /* See timeline.h. A sample describes the time since the sample before it, so it is drawn as a step.
- * A single sample thus fills its chart. */
+ * A single sample thus fills its chart. A null in a sample makes its step unknown. */
 #include "tierbench/page/command/timeline.h"
 
 #include "tierbench/base/text.h"
@@ -40,7 +40,8 @@ static const struct kind {
 
 struct step {
     double end_seconds;
-    double values[TIERS];
+    double values[TIERS]; /* 0 if unknown */
+    bool unknown;
 };
 
 struct series {
@@ -48,6 +49,7 @@ struct series {
     struct step steps[STEPS_MAX];
     size_t n;
     bool averaged;
+    bool has_unknown;
 };
 
 /* Shares are weighted by the rate of reads, so that a pause does not count as misses. */
@@ -58,6 +60,7 @@ static void read_series(const json_t *owner, const struct kind *kind, struct ser
 
     series->name = member_text(owner, "policy");
     series->averaged = stride > 1;
+    series->has_unknown = false;
     series->n = 0;
     for (size_t first = 0; first < n; first += stride) {
         struct step step = {0};
@@ -68,13 +71,15 @@ static void read_series(const json_t *owner, const struct kind *kind, struct ser
             double weight = kind->unit == NUMBER_SHARE && rate >= 0 ? fmax(rate, 1e-9) : 1;
             step.end_seconds = fmax(step.end_seconds, member_number(sample, "seconds"));
             weights += weight;
+            step.unknown |= json_is_null(json_object_get(sample, kind->members[0]));
             for (size_t t = 0; t < TIERS; t++) {
                 step.values[t] += weight * fmax(0, member_number(sample, kind->members[t]));
             }
         }
         for (size_t t = 0; t < TIERS; t++) {
-            step.values[t] /= weights;
+            step.values[t] = step.unknown ? 0 : step.values[t] / weights;
         }
+        series->has_unknown |= step.unknown;
         series->steps[series->n++] = step;
     }
 }
@@ -106,6 +111,27 @@ static void draw_layers(struct page *page, const struct series *series, const st
     }
 }
 
+/* Names each run of unknown steps that is wide enough. */
+static void draw_unknown(struct page *page, const struct series *series, const struct axis *x,
+                         const struct axis *y)
+{
+    static const char label[] = "unknown";
+    double left = x->from;
+
+    for (size_t i = 0; i < series->n; i++) {
+        const struct step *step = &series->steps[i];
+        if (step->unknown && i + 1 < series->n && step[1].unknown) {
+            continue;
+        }
+        double right = axis_position(x, step->end_seconds);
+        if (step->unknown && right - left >= svg_text_width(label)) {
+            svg_text(page, (left + right) / 2, y->to + SVG_LINE, SVG_MIDDLE, "note", label,
+                     INFINITY);
+        }
+        left = right;
+    }
+}
+
 static void draw_spots(struct page *page, const struct series *series, const struct axis *x,
                        const struct axis *y)
 {
@@ -119,7 +145,7 @@ static void draw_spots(struct page *page, const struct series *series, const str
                 number_text(step->end_seconds, NUMBER_SECONDS).text);
         for (size_t t = 0; t < TIERS; t++) {
             fprintf(page->out, "\n%s %s", tier_names[t],
-                    number_text(step->values[t], y->unit).text);
+                    step->unknown ? "unknown" : number_text(step->values[t], y->unit).text);
         }
         fputs("</title></path>\n", page->out);
         left = right;
@@ -143,6 +169,9 @@ static void draw_names(struct page *page, const struct series *series, const str
     const struct step *last = &series->steps[series->n - 1];
     struct svg_place places[TIERS];
 
+    while (last->unknown && last > series->steps) {
+        last--;
+    }
     for (size_t i = 0; i < TIERS; i++) {
         size_t t = TIERS - 1 - i;
         places[i] =
@@ -194,6 +223,7 @@ static void draw(struct page *page, const struct series *series, struct axis y, 
         svg_line(page, x.from, tick, x.to, tick, "grid over");
     }
     axis_draw_horizontal(page, &x, bottom, bottom, width);
+    draw_unknown(page, series, &x, &y);
     draw_names(page, series, &x, &y);
     if (size != SVG_SIZE_NARROW) {
         draw_spots(page, series, &x, &y);
@@ -222,7 +252,8 @@ static void write_table(struct page *page, const struct series *all, size_t n,
             }
             table_number(&table, series->steps[i].end_seconds, NUMBER_SECONDS);
             for (size_t t = 0; t < TIERS; t++) {
-                table_number(&table, series->steps[i].values[t], unit);
+                table_number(&table, series->steps[i].unknown ? NAN : series->steps[i].values[t],
+                             unit);
             }
         }
     }
@@ -233,19 +264,23 @@ static void write_figure(struct page *page, const struct series *all, size_t n,
                          const struct kind *kind)
 {
     struct axis y = axis_make(kind->axis, kind->unit, false);
-    bool averaged = false, single = true;
+    bool averaged = false, single = true, unknown = false;
     char explanation[320];
 
     axis_include(&y, 0);
     axis_include(&y, kind->unit == NUMBER_SHARE ? 1 : 0);
     for (const struct series *series = all; series < all + n; series++) {
         averaged |= series->averaged;
+        unknown |= series->has_unknown;
         single &= series->n == 1;
         for (size_t i = 0; kind->unit != NUMBER_SHARE && i < series->n; i++) {
             axis_include(&y, level(&series->steps[i], TIERS));
         }
     }
-    text_format(explanation, sizeof(explanation), "%s%s", kind->explanation,
+    text_format(explanation, sizeof(explanation), "%s%s%s", kind->explanation,
+                unknown ? " The shares are unknown in gaps, where a node left, returned or "
+                          "restarted, or where none answered."
+                        : "",
                 averaged ? " Each step is the mean of several samples."
                 : single ? " The run was short: it has one sample."
                          : "");
@@ -271,15 +306,19 @@ void timeline_figure(struct page *page, const json_t *const *owners, size_t n,
 {
     struct series *all = html_allocate(page, n, sizeof(*all));
     size_t n_drawn = 0;
-    bool sampled = false;
+    bool sampled = false, unknown = false;
 
     for (size_t i = 0; all != NULL && i < n; i++) {
         read_series(owners[i], &kinds[kind], &all[n_drawn]);
+        unknown |= all[n_drawn].has_unknown;
         sampled |= all[n_drawn].n > 0;
         n_drawn += !is_empty(&all[n_drawn]);
     }
     if (n_drawn > 0) {
         write_figure(page, all, n_drawn, &kinds[kind]);
+    } else if (unknown) {
+        html_remark(page, "The shares of the tiers over time are unknown: a node did not answer, "
+                          "or restarted.");
     } else if (sampled && kind == TIMELINE_SHARES && measured_rounds(owners[0]) > 1) {
         html_remark(page, "No tier answered a read in the first round, from which the samples "
                           "over time come.");

@@ -179,7 +179,23 @@ static void measurements_of_the_first_release_have_one_round(void **state)
                 "lru reads_per_second unknown;", "50.0/s in A, 71.0/s in B");
     assert_rows("{'load':'x','read':{'per_second':5},'hits':{'hot':1,'warm':1,'cold':2}}",
                 "{'load':'x','read':{'per_second':6},'hits':null,'errors':3}",
-                "the cluster reads_per_second unknown;", "requests failed in B");
+                "the cluster reads_per_second unknown;", "3 requests failed in B");
+}
+
+static void failures_come_first_with_their_count(void **state)
+{
+#define REPLAY(more)                                                                               \
+    "{'load':'x','read':{},'intervals':{" ROUNDS("reads_per_second", "9,0") "}" more "}"
+    struct process_result result = compare(
+        REPLAY(""), REPLAY(",'errors':4,'failures':{'failed':7,'requests':16}"), "--format=json");
+    json_t *root = json_loads(result.output, 0, NULL);
+    const char *first = "";
+
+    json_unpack(root, "{s:[s]}", "findings", &first);
+    assert_contains(first, "Warning: 7 of 16 requests failed in B.");
+    assert_null(strstr(result.output, "No difference"));
+    json_decref(root);
+    process_result_free(&result);
 }
 
 static void other_conditions_get_a_warning(void **state)
@@ -279,6 +295,7 @@ int main(void)
         TEST(a_difference_among_many_needs_more_evidence),
         TEST(traces_of_different_sizes_match_by_share),
         TEST(measurements_of_the_first_release_have_one_round),
+        TEST(failures_come_first_with_their_count),
         TEST(other_conditions_get_a_warning),
         TEST(a_file_that_cannot_be_compared_is_named_with_the_cause),
         TEST(the_page_comes_beside_the_table),

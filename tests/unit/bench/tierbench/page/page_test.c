@@ -217,6 +217,19 @@ static void the_page_says_what_its_numbers_are(void **state)
                     "The warm-up is left out.");
 }
 
+static void the_charts_over_time_show_an_outage(void **state)
+{
+#define DEAD "{'seconds':2,'requests_per_second':0,'errors_per_second':7,'share_hot':null}"
+    const char *dies = "{'statuses':{},'series':[" SAMPLE("1") "," DEAD "]}";
+
+    assert_page_has(dies, ">failed</text>");
+    assert_page_has(dies, ">unknown</text>");
+    assert_page_has(dies, "The shares are unknown in gaps");
+    assert_page_has(dies, "<td data-value=\"\">–<td data-value=\"\">–<td data-value=\"\">–");
+    assert_page_has("{'statuses':{},'series':[" DEAD "]}", "over time are unknown");
+    assert_page_has(samples[2], "The first round only.");
+}
+
 static void assert_refused(const char *results, const char *page, const char *message)
 {
     struct process_result result =
@@ -303,6 +316,7 @@ int main(void)
         cmocka_unit_test(a_full_disk_is_an_error),
         IN_FOLDER(a_page_replaces_the_old_one_whole_or_not_at_all),
         IN_FOLDER(the_page_says_what_its_numbers_are),
+        IN_FOLDER(the_charts_over_time_show_an_outage),
         IN_FOLDER(the_command_names_what_is_wrong_with_saved_results),
         IN_FOLDER(an_interval_that_would_flatten_the_figure_is_left_out),
         IN_FOLDER(all_names_of_a_file_get_the_page),
