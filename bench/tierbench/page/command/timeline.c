@@ -278,8 +278,8 @@ static void write_figure(struct page *page, const struct series *all, size_t n,
         }
     }
     text_format(explanation, sizeof(explanation), "%s%s%s", kind->explanation,
-                unknown ? " The shares are unknown in gaps, where a node left, returned or "
-                          "restarted, or where none answered."
+                unknown ? " In a gap nothing was read, or the shares are unknown because a node "
+                          "was away or restarted."
                         : "",
                 averaged ? " Each step is the mean of several samples."
                 : single ? " The run was short: it has one sample."

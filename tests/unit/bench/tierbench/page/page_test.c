@@ -224,7 +224,7 @@ static void the_charts_over_time_show_an_outage(void **state)
 
     assert_page_has(dies, ">failed</text>");
     assert_page_has(dies, ">unknown</text>");
-    assert_page_has(dies, "The shares are unknown in gaps");
+    assert_page_has(dies, "or the shares are unknown");
     assert_page_has(dies, "<td data-value=\"\">–<td data-value=\"\">–<td data-value=\"\">–");
     assert_page_has("{'statuses':{},'series':[" DEAD "]}", "over time are unknown");
     assert_page_has(samples[2], "The first round only.");
