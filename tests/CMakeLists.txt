@@ -15,6 +15,11 @@ if(TIERKV_HAS_GOLD)
   add_link_options(-fuse-ld=gold)
 endif()
 
+# For tests that measure memory: gcc and clang tell of their sanitizers in different ways.
+if(TIERKV_SANITIZE)
+  add_compile_definitions(TESTS_SANITIZED)
+endif()
+
 # Tests and stand-ins implement interfaces of which they need few parameters.
 add_compile_options(-Wno-unused-parameter)
 

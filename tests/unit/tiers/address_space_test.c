@@ -7,7 +7,7 @@
 #include <sys/resource.h>
 
 /* Sanitizers take far more address space than any limit. */
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef TESTS_SANITIZED
 #define SANITIZED true
 #else
 #define SANITIZED false

@@ -14,7 +14,7 @@
 #include <poll.h>
 #include <time.h>
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef TESTS_SANITIZED
 #define SANITIZED true
 #else
 #define SANITIZED false

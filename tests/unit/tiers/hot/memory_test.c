@@ -7,7 +7,7 @@
 
 #include <malloc.h>
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef TESTS_SANITIZED
 #define SANITIZED true
 #else
 #define SANITIZED false

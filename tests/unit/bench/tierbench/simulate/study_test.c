@@ -253,7 +253,7 @@ static void a_long_pipe_of_distinct_keys_takes_bounded_memory(void **state)
 {
     struct rusage usage;
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef TESTS_SANITIZED
     skip(); /* The memory would be that of the sanitizer */
 #endif
     keep_results(process_run_list(TIMEOUT_MS, "/bin/sh", "-c",
