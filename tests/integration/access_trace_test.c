@@ -141,6 +141,7 @@ static void each_api_leaves_one_line_for_each_access(void **state)
     assert_int_equal(reads_of_the_tiers(), 8);
     assert_in_range(lines[0].time_us / 1000, began_ms - 60000, clock_wall_ms() + 60000);
     assert_false(file_has("hidden") || file_has("127.0.0.1"));
+    cluster_wait_logged(cluster, 0, "are traced", 1);
     assert_int_equal(cluster_logged(cluster, 0, "are traced"), 1);
     struct stat status;
     assert_int_equal(stat(path, &status), 0);
@@ -244,6 +245,7 @@ static void a_sample_has_all_accesses_of_its_keys(void **state)
 {
     node_start("--access-trace-sample=25%");
     keys_use();
+    cluster_wait_logged(cluster, 0, "25% of all", 1);
     assert_int_equal(cluster_logged(cluster, 0, "25% of all"), 1);
     cluster_stop(cluster);
     assert_true(file_has("# tierkv access trace 1 sample=0.25\ntime_us,key,size,op,ttl\n"));

@@ -142,6 +142,7 @@ static void a_renewal_shows_in_log_and_metrics_and_drops_no_connection(void **st
         X509_cmp(SSL_get0_peer_certificate(open), SSL_get0_peer_certificate(fresh)), 0);
     tls_client_send(open, "GET /livez HTTP/1.1\r\nhost: a\r\n\r\n");
     assert_true(tls_client_hears(open, "\r\n\r\nok\n"));
+    cluster_wait_logged(cluster, 0, "a certificate expires soon", 1);
     assert_int_equal(cluster_logged(cluster, 0, "a certificate expires soon"), 1);
     cluster_stop(cluster);
     tls_client_close(open);

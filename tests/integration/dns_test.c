@@ -13,6 +13,7 @@
 /* The node has chosen the port. */
 static int connect_to(const struct cluster *cluster, int type)
 {
+    cluster_wait_logged(cluster, 0, SERVED, 1); /* A node may answer before its line is written */
     char *log = cluster_log(cluster, 0);
     const char *served = strstr(log, SERVED);
     assert_non_null(served);

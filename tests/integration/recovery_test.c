@@ -50,7 +50,7 @@ static void a_node_splits_off_once_and_never_while_another_member_answers(void *
     cluster_node_run(cluster, 1);
     json_t *restarted = cluster_id_other_than(cluster, 1, NULL);
     assert_true(json_equal(recovered, restarted));
-    assert_true(cluster_logged(cluster, 1, "force_new_cluster is ignored") > 0);
+    cluster_wait_logged(cluster, 1, "force_new_cluster is ignored", 1);
     json_decref(lost);
     json_decref(recovered);
     json_decref(restarted);

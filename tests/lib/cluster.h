@@ -72,7 +72,8 @@ const char *cluster_raft_address(const struct cluster *cluster, size_t index);
 const char *cluster_endpoints(const struct cluster *cluster);
 /* The node's data directory. Borrowed. */
 const char *cluster_directory(const struct cluster *cluster, size_t index);
-/* Everything that the node has logged so far. The caller frees it. */
+/* Everything that the node has logged so far. The caller frees it. A thread of the node writes the
+ * lines a little later: while the node runs, wait for a line with cluster_wait_logged(). */
 char *cluster_log(const struct cluster *cluster, size_t index);
 /* How often the text is in the node's log. */
 size_t cluster_logged(const struct cluster *cluster, size_t index, const char *text);
