@@ -348,19 +348,6 @@ void clients_teardown(void)
 
 /* ---- Checks ---- */
 
-static void dump(const struct history_op *ops, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        print_message("%s %" PRIx64 " from %" PRIu64 " to %" PRIu64,
-                      ops[i].write ? "write" : "read", ops[i].value, ops[i].begin, ops[i].end);
-        if (ops[i].compares) {
-            print_message("%s in place of %" PRIx64, ops[i].refused ? " refused" : "",
-                          ops[i].expected);
-        }
-        print_message("\n");
-    }
-}
-
 static size_t operations_on(const struct clients *clients, size_t key, struct history_op *ret_ops)
 {
     size_t n = 0;
@@ -435,7 +422,7 @@ static bool key_is_good(const struct clients *clients, size_t key)
         "reads\n",
         key, n, n_compared, n_refused, n_reads);
     if (verdict != HISTORY_LINEARIZABLE) {
-        dump(ops, n);
+        history_explain(stdout, ops, n);
         print_message("register %zu: %s\n", key,
                       verdict == HISTORY_UNDECIDED ? "the search took too long"
                                                    : "not linearizable");

@@ -3,10 +3,6 @@
  * A register holds a number; 0 means absent. An operation took effect between the moment when its
  * client sent it and the moment when the client had the answer. If its outcome is unknown, it may
  * have taken effect at any later time, or never.
- *
- * The search follows Wing and Gong (1993) with the improvements of Lowe (2017). It tries orders
- * along the list of requests and answers. It never tries the same set of completed operations with
- * the same state twice.
  */
 #ifndef TIERKV_TESTS_HISTORY_H
 #define TIERKV_TESTS_HISTORY_H
@@ -14,6 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #define HISTORY_UNKNOWN UINT64_MAX
 
@@ -24,7 +21,8 @@ struct history_op {
     uint64_t value; /* Written or read */
     uint64_t expected;
     uint64_t begin;
-    uint64_t end; /* HISTORY_UNKNOWN: there was no answer. Only for writes */
+    uint64_t end;     /* HISTORY_UNKNOWN: there was no answer. Only for writes */
+    const char *note; /* For history_explain(), such as the node. Borrowed; may be NULL */
 };
 
 enum history_verdict {
@@ -33,8 +31,13 @@ enum history_verdict {
     HISTORY_UNDECIDED /* The search took too long */
 };
 
-/* The register is absent at first. No number except 0 may be written twice. No I/O. */
+/* The register is absent at first. Values may repeat. At most 64 operations with a known outcome
+ * may be under way at once. No I/O. */
 enum history_verdict history_check(const struct history_op *ops, size_t n);
+
+/* Prints why a history is not linearizable: the first operation that fits no order, and the few that
+ * it conflicts with. Prints nothing for a history that is linearizable. */
+void history_explain(FILE *out, const struct history_op *ops, size_t n);
 
 /* A read that may return an old value. */
 struct history_read {

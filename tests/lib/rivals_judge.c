@@ -62,6 +62,7 @@ static unsigned form_judge(struct rivals *rivals, enum form form)
         faults |= RIVALS_COUNT_WRONG;
     }
     if (history_check(account.ops, account.n_ops) != HISTORY_LINEARIZABLE) {
+        history_explain(stdout, account.ops, account.n_ops);
         faults |= RIVALS_NOT_LINEARIZABLE;
     }
     if (!history_is_fenced(account.grants, account.n_grants, account.guarded, account.n_guarded)) {
@@ -86,6 +87,7 @@ unsigned rivals_judge(struct rivals *rivals)
     }
     if (atomic_load(&rivals->torn)) {
         print_message("a transaction read half of another one\n");
+        history_explain(stdout, account.ops, account.n_ops);
         faults |= RIVALS_NOT_LINEARIZABLE;
     }
     return faults;

@@ -183,6 +183,7 @@ void sim_checks_end(struct sim_checks *checks)
         case HISTORY_LINEARIZABLE:
             break;
         case HISTORY_NOT_LINEARIZABLE:
+            history_explain(stderr, at->ops, at->n_ops);
             sim_fail("the history of key %zu, %zu operations, is not linearizable", key, at->n_ops);
         case HISTORY_UNDECIDED:
             sim_fail("the history of key %zu, %zu operations, is too hard to judge", key,

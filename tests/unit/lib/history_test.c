@@ -94,6 +94,119 @@ static void a_refused_write_found_something_else_and_did_nothing(void **state)
     EXPECT(YES, W(1, 1, UNKNOWN), X(1, 2, 3, 4), R(0, 5, 6));
 }
 
+static void a_refusal_may_rest_on_a_write_that_nobody_read(void **state)
+{
+    EXPECT(YES, W(1, 1, UNKNOWN), W(2, 2, 3), X(2, 3, 4, 5));
+    EXPECT(YES, W(2, 1, 2), C(2, 1, 3, UNKNOWN), X(2, 3, 4, 5));
+    /* Each such write explains one. */
+    EXPECT(NO, W(1, 1, UNKNOWN), W(2, 2, 3), X(2, 3, 4, 5), W(4, 6, 7), X(4, 5, 8, 9));
+    EXPECT(NO, W(1, 1, UNKNOWN), W(2, 2, 3), X(2, 3, 4, 5), R(2, 6, 7));
+}
+
+static void values_may_repeat(void **state)
+{
+    EXPECT(YES, W(1, 1, 2), W(1, 3, UNKNOWN), R(1, 4, 5), W(2, 6, 7), R(1, 8, 9));
+    EXPECT(NO, W(1, 1, 2), W(2, 3, 4), W(1, 5, 6), R(2, 7, 8));
+}
+
+/* The definition: whether the operations in `left` have an order that begins with `value`. */
+static bool has_order(const struct history_op *ops, size_t n, unsigned left, uint64_t value)
+{
+    uint64_t first_end = UNKNOWN;
+
+    for (size_t i = 0; i < n; i++) {
+        first_end = left >> i & 1 && ops[i].end < first_end ? ops[i].end : first_end;
+    }
+    for (size_t i = 0; i < n && first_end != UNKNOWN; i++) {
+        const struct history_op *op = &ops[i];
+        bool fits =
+            op->compares ? (op->expected == value) != op->refused : op->write || op->value == value;
+        if (left >> i & 1 && op->begin <= first_end && fits &&
+            has_order(ops, n, left & ~(1u << i), op->write && !op->refused ? op->value : value)) {
+            return true;
+        }
+    }
+    return first_end == UNKNOWN;
+}
+
+static struct history_op op_draw(struct random *random, uint64_t values, uint64_t unknown_one_in)
+{
+    struct history_op op = {.write = random_below(random, 3) > 0,
+                            .value = random_below(random, values),
+                            .expected = random_below(random, values)};
+    op.compares = op.write && random_below(random, 2) == 0;
+    op.end = op.write && random_below(random, unknown_one_in) == 0 ? UNKNOWN : 0;
+    return op;
+}
+
+static void small_histories_get_the_verdict_of_trying_every_order(void **state)
+{
+    struct random random = random_new();
+    unsigned verdicts[2] = {0};
+
+    for (int round = 0; round < 30000; round++) {
+        struct history_op ops[9];
+        size_t n = 1 + random_below(&random, 9);
+        for (size_t i = 0; i < n; i++) {
+            ops[i] = op_draw(&random, 2 + round % 3, 2);
+            ops[i].begin = random_below(&random, ops[i].end == UNKNOWN ? 8 : 20);
+            if (ops[i].end != UNKNOWN) {
+                ops[i].end = ops[i].begin + random_below(&random, 6);
+                ops[i].refused = ops[i].compares && random_below(&random, 2) == 0;
+            }
+        }
+        bool expected = has_order(ops, n, (1u << n) - 1, 0);
+        assert_int_equal(history_check(ops, n), expected ? YES : NO);
+        verdicts[expected]++;
+    }
+    assert_true(verdicts[0] > 5000 && verdicts[1] > 5000);
+}
+
+static void long_histories_of_few_values_and_many_unknown_outcomes_are_decided(void **state)
+{
+    enum { OPS = 600 };
+    struct random random = random_new();
+
+    for (int round = 0; round < 10; round++) {
+        struct history_op ops[OPS];
+        uint64_t value = 0;
+        for (size_t i = 0; i < OPS; i++) {
+            struct history_op *op = &ops[i];
+            *op = op_draw(&random, 4, 10);
+            bool holds = !op->compares || op->expected == value;
+            op->begin = 100 + 10 * i - random_below(&random, 30);
+            if (op->end != UNKNOWN) {
+                op->end = 100 + 10 * i + random_below(&random, 30);
+                op->refused = !holds;
+            }
+            op->value = op->write ? op->value : value;
+            value = holds && (op->end != UNKNOWN || i % 2 == 0) ? op->value : value;
+        }
+        assert_int_equal(history_check(ops, OPS), YES);
+        ops[OPS - 1] = (struct history_op)R(9, 10 * OPS, 11 * OPS);
+        assert_int_equal(history_check(ops, OPS), NO);
+    }
+}
+
+static void a_verdict_names_the_operations_that_conflict_and_no_others(void **state)
+{
+    struct history_op ops[] = {W(7, 1, 2),   R(7, 3, 4),   W(1, 5, 6),   W(2, 7, 30), R(1, 8, 9),
+                               R(2, 10, 11), R(2, 12, 16), R(1, 14, 15), W(3, 31, 32)};
+    char text[512] = "";
+    FILE *out = fmemopen(text, sizeof(text), "w");
+
+    ops[7].note = "n2";
+    history_explain(out, ops, 7);
+    history_explain(out, ops, 9);
+    fclose(out);
+    assert_string_equal(text, "Of 9 operations this one fits no order:\n"
+                              "> read 1 from 14 to 15: n2\n"
+                              "It conflicts with:\n"
+                              "  write 1 from 5 to 6\n"
+                              "  write 2 from 7 to 30\n"
+                              "  read 2 from 10 to 11\n");
+}
+
 static void who_writes_with_the_token_of_a_lost_lock_is_found(void **state)
 {
     const struct history_grant grants[] = {{.token = 5, .end = 10}, {.token = 8, .end = 30}};
@@ -213,6 +326,11 @@ int main(void)
         cmocka_unit_test(a_write_of_unknown_outcome_may_take_effect_late_or_never),
         cmocka_unit_test(a_write_that_compares_finds_what_it_expects),
         cmocka_unit_test(a_refused_write_found_something_else_and_did_nothing),
+        cmocka_unit_test(a_refusal_may_rest_on_a_write_that_nobody_read),
+        cmocka_unit_test(values_may_repeat),
+        cmocka_unit_test(small_histories_get_the_verdict_of_trying_every_order),
+        cmocka_unit_test(long_histories_of_few_values_and_many_unknown_outcomes_are_decided),
+        cmocka_unit_test(a_verdict_names_the_operations_that_conflict_and_no_others),
         cmocka_unit_test(who_writes_with_the_token_of_a_lost_lock_is_found),
         cmocka_unit_test(lost_writes_are_found),
         cmocka_unit_test(a_session_that_is_taken_back_is_found),
