@@ -87,7 +87,6 @@ unsigned rivals_judge(struct rivals *rivals)
     }
     if (atomic_load(&rivals->torn)) {
         print_message("a transaction read half of another one\n");
-        history_explain(stdout, account.ops, account.n_ops);
         faults |= RIVALS_NOT_LINEARIZABLE;
     }
     return faults;
