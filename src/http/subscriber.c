@@ -100,7 +100,9 @@ void subscriber_remove(struct subscriber *subscriber)
 
 void subscriber_ready(struct subscriber *subscriber)
 {
-    watcher_ready(hub_of(subscriber), &subscriber->watcher);
+    if (!h2o_linklist_is_linked(&subscriber->former)) { /* Else the history brings that page */
+        watcher_ready(hub_of(subscriber), &subscriber->watcher);
+    }
 }
 
 void subscriber_refuse(struct subscriber *subscriber, const struct watch_page *page)

@@ -52,7 +52,7 @@ struct scope subscriber_scope(const struct range_keys *keys);
 /* 0, SUBSCRIBER_UNKNOWN or SUBSCRIBER_DENIED. This is asked before each page. The owner asks now and then,
  * so that a quiet watch ends, too. */
 int subscriber_check(struct subscriber *subscriber);
-/* It takes the next page. */
+/* It takes the next page. Calling this again before the page has come changes nothing. */
 void subscriber_ready(struct subscriber *subscriber);
 /* Inside `deliver`: it cannot take this page. The page comes again after subscriber_ready(). */
 void subscriber_refuse(struct subscriber *subscriber, const struct watch_page *page);

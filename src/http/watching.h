@@ -62,7 +62,8 @@ void waiter_begin_without_keys(struct waiter *waiter, const struct waiter_type *
 void waiter_ready(struct waiter *waiter);
 /* The revision up to which it has seen everything. */
 uint64_t waiter_revision(const struct waiter *waiter);
-/* Ends the waiting. Call it before the last part of the answer. */
+/* Ends the waiting. Call it before the last part of the answer. The struct lives on until the client has taken
+ * that part: first end whatever else could wake it. */
 h2o_req_t *waiter_take(struct waiter *waiter);
 
 /* After WAITER_DENIED, in place of waiter_take(): answers 401 or 403. */
@@ -72,7 +73,7 @@ void waiter_error(const struct waiter *waiter, enum waiter_end end, const char *
                   const char **ret_message);
 
 /* For a stream: sends these bytes as one part. They must stay until `proceed` of the generator. waiter_sent()
- * must be called there. */
+ * must be called there. Until then nothing else may be sent, not even the end. */
 void waiter_send(struct waiter *waiter, h2o_iovec_t *parts, size_t n);
 void waiter_sent(struct waiter *waiter);
 

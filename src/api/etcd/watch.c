@@ -6,7 +6,7 @@
  * The body may have several requests. They are carried out before the answer begins. When the last watch is
  * over, the answer ends.
  *
- * Failure: the last message says why the stream ends. */
+ * Failure: the last message says why the stream ends. It waits for the one before, like any other. */
 #include "api/etcd/watch.h"
 
 #include "api/etcd/json_write.h"
@@ -23,7 +23,7 @@ struct stream {
     struct watches watches;
     h2o_generator_t generator;
     bool answers;          /* The answer has begun */
-    enum etcd_error error; /* Of a request, before that */
+    enum etcd_error error; /* Why the stream ends */
     struct text message;
     struct page_text *events; /* In it */
 };
@@ -45,23 +45,35 @@ static bool has_room(struct watches *watches)
 {
     const struct stream *stream = of_watches(watches);
 
-    return stream->answers && !stream->waiter.sending;
+    return stream->answers && stream->waiter.req != NULL && !stream->waiter.sending;
+}
+
+/* Every end goes through here. The stream lives until the client has taken the last message, and nothing may
+ * wake it meanwhile. */
+static h2o_req_t *stream_take(struct stream *stream)
+{
+    watches_close(&stream->watches);
+    return waiter_take(&stream->waiter);
+}
+
+static void error_send(struct stream *stream)
+{
+    stream->message.n = 0;
+    json_write_error(&stream->message, etcd_error_code(stream->error),
+                     etcd_error_text(stream->error), true);
+    h2o_iovec_t part = h2o_iovec_init(stream->message.bytes, stream->message.n);
+    h2o_send(stream_take(stream), &part, stream->message.failed ? 0 : 1, H2O_SEND_STATE_FINAL);
 }
 
 static void fail(struct watches *watches, enum etcd_error error)
 {
     struct stream *stream = of_watches(watches);
 
-    if (!stream->answers) {
-        stream->error = error;
-        return;
-    }
-    stream->message.n = 0;
-    json_write_error(&stream->message, etcd_error_code(error), etcd_error_text(error), true);
-    h2o_iovec_t part = h2o_iovec_init(stream->message.bytes, stream->message.n);
+    stream->error = error;
     watches_close(watches);
-    h2o_send(waiter_take(&stream->waiter), &part, stream->message.failed ? 0 : 1,
-             H2O_SEND_STATE_FINAL);
+    if (has_room(watches)) {
+        error_send(stream);
+    }
 }
 
 static bool is_over(const struct watches *watches)
@@ -92,7 +104,7 @@ static bool message_send(struct watches *watches, const struct etcd_watch_answer
         n = 3;
     }
     if (answer->canceled && is_over(watches)) {
-        h2o_send(waiter_take(&stream->waiter), parts, n, H2O_SEND_STATE_FINAL);
+        h2o_send(stream_take(stream), parts, n, H2O_SEND_STATE_FINAL);
         return false;
     }
     waiter_send(&stream->waiter, parts, n);
@@ -106,7 +118,11 @@ static void message_sent(h2o_generator_t *generator, h2o_req_t *req)
     (void)req;
     events_release(stream);
     waiter_sent(&stream->waiter);
-    watches_go_on(&stream->watches);
+    if (stream->error != ETCD_OK) {
+        error_send(stream);
+    } else {
+        watches_go_on(&stream->watches);
+    }
 }
 
 /* ---- The stream ---- */
@@ -118,8 +134,7 @@ static void stream_end(struct waiter *waiter, enum waiter_end end)
     if (end == WAITER_NO_LEADER) {
         fail(&stream->watches, ETCD_NO_LEADER);
     } else {
-        watches_close(&stream->watches);
-        h2o_send(waiter_take(waiter), NULL, 0, H2O_SEND_STATE_FINAL);
+        h2o_send(stream_take(stream), NULL, 0, H2O_SEND_STATE_FINAL);
     }
 }
 
@@ -187,9 +202,9 @@ void etcd_watch(h2o_req_t *req, struct loop *loop)
     waiter_begin_stream(&stream->waiter, &type);
     requests_read(stream, &reader, &req->entity);
     if (reader.code != 0) {
-        run_answer_error(waiter_take(&stream->waiter), loop, reader.code, reader.fault, true);
+        run_answer_error(stream_take(stream), loop, reader.code, reader.fault, true);
     } else if (stream->error != ETCD_OK) {
-        run_answer_refusal(waiter_take(&stream->waiter), loop, stream->error, true);
+        run_answer_refusal(stream_take(stream), loop, stream->error, true);
     } else {
         stream_begin(stream);
     }

@@ -137,9 +137,11 @@ static bool turn_take(struct watch *watch)
     if (watch->tells_progress) {
         return progress_tell(watch);
     }
-    watch->released = watch->has_page;
-    watch->watches->n_released += watch->has_page;
-    watch->has_page = false;
+    if (watch->has_page) {
+        watch->has_page = false;
+        watch->released = true;
+        watch->watches->n_released++;
+    }
     subscriber_ready(&watch->subscriber);
     return true;
 }

@@ -186,6 +186,14 @@ void fake_replica_release(struct replica *replica)
     unlock(replica);
 }
 
+void fake_replica_step(struct replica *replica)
+{
+    lock(replica);
+    release(replica);
+    replica->holding = true;
+    unlock(replica);
+}
+
 void fake_replica_release_when_viewed(struct replica *replica)
 {
     lock(replica);

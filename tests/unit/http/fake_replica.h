@@ -26,7 +26,9 @@ void fake_replica_wait_held(struct replica *replica, size_t n);
 size_t fake_replica_held(struct replica *replica);
 /* Carries out those that are held, and all to come. */
 void fake_replica_release(struct replica *replica);
-/* Does so as soon as somebody asks who leads or when the leader was heard of. */
+/* Carries out those that are held, and holds those to come. */
+void fake_replica_step(struct replica *replica);
+/* Calls fake_replica_release() as soon as somebody asks who leads or when the leader was heard of. */
 void fake_replica_release_when_viewed(struct replica *replica);
 
 #endif
