@@ -8,7 +8,8 @@
  *   3. position_mutex, registry_mutex, the observer's mutex, and the locks inside hot, dirty
  *      and warm
  *
- * No lock is held while a disk is read or written, with one exception: a look-up of the applier
+ * The turn of the mover and its deputy (mover/deputy.h) comes before all of these. No other lock is
+ * held while a disk is read or written, with one exception: a look-up of the applier
  * holds apply_mutex, and may have to load a page of the LMDB file.
  */
 #ifndef TIERS_ENGINE_H
@@ -118,7 +119,7 @@ struct tiers {
     _Atomic unsigned demote_heat_max;  /* For tiers_placement, as of the last decision */
     atomic_bool demoting;
 
-    /* Held while a cold segment is deleted, and while a checkpoint takes its snapshot. An open
+    /* Held while the row of a cold segment is deleted, and while a checkpoint takes its snapshot. An open
      * checkpoint still reads all segments that its snapshot names. */
     pthread_mutex_t export_mutex;
     atomic_uint exports; /* Open checkpoints */

@@ -7,7 +7,8 @@
  *
  * A failed write voids all records since the last sync. Every further append and sync returns the
  * same error, until cold_abandon drops those records. After a failed fsync nobody knows what is on
- * the disk: appends, syncs and scans return TIERS_STOPPED from then on.
+ * the disk: appends, syncs and scans return TIERS_STOPPED from then on. If the disk is watched, a failed
+ * fsync only voids the records. cold_abandon seals their file, so that the fsync is never repeated.
  *
  * Runs on the mover thread, except for the functions that cold.h marks "any thread".
  */
@@ -58,6 +59,46 @@ int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd)
     }
     *ret_fd = fd;
     return 0;
+}
+
+bool cold_segment_is_prepared(struct cold *cold, uint64_t id)
+{
+    uint32_t dictionary = 0;
+    return !atomic_load_explicit(&cold->health.watched, memory_order_relaxed) ||
+           (cold_files_is_open(&cold->files, id, &dictionary) &&
+            (dictionary == 0 || cold_dictionaries_has(&cold->dictionaries, dictionary)));
+}
+
+static void segment_prepare(struct cold *cold, uint64_t id)
+{
+    struct cold_file *file = NULL;
+    struct cold_dictionary *dictionary = NULL;
+    uint64_t bytes = 0;
+    if (cold_files_acquire(&cold->files, id, &file, &bytes) != 0) {
+        return;
+    }
+    if (!cold_segment_is_prepared(cold, id)) {
+        int status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, 0, &dictionary);
+        if (status != TIERS_IO && status != TIERS_NO_MEMORY) {
+            cold_files_dictionary_note(&cold->files, file, status == 0 ? dictionary->id : 0);
+        }
+        cold_dictionary_release(dictionary);
+    }
+    cold_files_release(&cold->files, file);
+}
+
+int cold_segment_prepare(struct cold *cold, uint64_t id)
+{
+    struct cold_health *health = &cold->health;
+    if (cold_segment_is_prepared(cold, id)) {
+        return 0;
+    }
+    bool refused = atomic_fetch_add(&health->n_preparing, 1) > 0 && atomic_load(&health->suspended);
+    if (!refused) {
+        segment_prepare(cold, id);
+    }
+    atomic_fetch_sub(&health->n_preparing, 1);
+    return refused ? TIERS_IO : 0;
 }
 
 uint64_t cold_bytes(const struct cold *cold)
@@ -157,6 +198,7 @@ int cold_open(const struct cold_options *options, const struct cold_known *known
         free(cold);
         return status;
     }
+    cold_health_open(&cold->health);
     dictionary_find(cold);
     *ret_cold = cold;
     return 0;
@@ -168,6 +210,7 @@ void cold_close(struct cold *cold)
     cold_write_close(cold);
     uring_threads_free(cold->threads);
     cold_files_close(&cold->files);
+    cold_health_close(&cold->health);
     cold_dictionary_release(cold->dictionary);
     cold_dictionaries_close(&cold->dictionaries);
     free(cold);
@@ -179,10 +222,11 @@ static int fsync_descriptor(struct cold *cold, int fd, const char *what)
 {
     cold->run_op = (struct uring_op){.kind = URING_FSYNC, .fd = fd};
     int result = uring_run(cold->ring, &cold->run_op);
+    cold_health_written(&cold->health, result < 0 ? -result : 0);
     if (result >= 0) {
         return 0;
     }
-    cold->stopped = true;
+    cold->stopped = cold->run_op.under_way || !atomic_load(&cold->health.watched);
     cold->failure = cold_fail(cold, TIERS_IO, "fsync of %s in %s failed: %s", what,
                               cold->files.directory, strerror(-result));
     return cold->failure;
@@ -235,6 +279,9 @@ static int active_create(struct cold *cold)
     uint64_t id = cold->next_id++;
     int status = cold_files_create(&cold->files, id, &cold->active, &cold->active_fd);
     if (status != 0) {
+        cold_health_written(&cold->health, status == TIERS_IO       ? EIO
+                                           : status == TIERS_ACCESS ? EACCES
+                                                                    : ENOSPC);
         return cold_fail(cold, status, "cannot create cold segment %016" PRIx64 " in %s", id,
                          cold->files.directory);
     }

@@ -14,6 +14,7 @@
 #ifndef TIERS_COLD_COLD_H
 #define TIERS_COLD_COLD_H
 
+#include "cold/health.h"
 #include "tiers/tiers.h"
 
 struct cold;
@@ -78,7 +79,8 @@ void cold_flush(struct cold *cold);
  *
  * One sync covers at most COLD_TOUCHED_MAX segments; beyond that cold_append returns TIERS_BUSY.
  * After a failed fsync (TIERS_IO) the engine must stop: appends, syncs and scans return
- * TIERS_STOPPED from then on. Other errors are those of cold_append. */
+ * TIERS_STOPPED from then on. On a watched disk (cold/health.h) it counts as a failed write instead.
+ * Other errors are those of cold_append. */
 #define COLD_TOUCHED_MAX 64
 int cold_sync(struct cold *cold, struct cold_known *touched, size_t *n);
 
@@ -149,6 +151,13 @@ uint64_t cold_scan_bytes_read(const struct cold_scan *scan);
 /* Any thread. Opens a segment's file for reading through the page cache. The caller owns *ret_fd.
  * TIERS_STALE: no such segment. TIERS_NO_MEMORY: out of descriptors. TIERS_ACCESS, TIERS_IO. */
 int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd);
+
+/* Any thread. Whether a reader can read the segment without opening its file or loading its dictionary.
+ * Always true unless the disk is watched. */
+bool cold_segment_is_prepared(struct cold *cold, uint64_t id);
+/* Any thread. Makes that true, and may wait for the disk. TIERS_IO: the disk is suspended, and another
+ * thread waits for it already. Other failures show when the segment is read. */
+int cold_segment_prepare(struct cold *cold, uint64_t id);
 
 /* Bytes of all records ever appended, abandoned ones included. */
 uint64_t cold_appended_bytes(const struct cold *cold);

@@ -63,6 +63,14 @@ static struct cold_dictionary *loaded_dictionary_find(struct cold_dictionaries *
     return found;
 }
 
+bool cold_dictionaries_has(struct cold_dictionaries *set, uint32_t id)
+{
+    struct cold_dictionary *found = loaded_dictionary_find(set, id);
+    bool has = found != NULL;
+    cold_dictionary_release(found);
+    return has;
+}
+
 /* Reads whole blocks into an aligned buffer, as direct I/O demands. */
 static int blocks_read(struct cold_files *files, const struct cold_file *file, unsigned char *bytes,
                        size_t n_bytes, uint64_t offset)

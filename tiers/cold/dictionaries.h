@@ -33,4 +33,7 @@ int cold_dictionaries_get(struct cold_dictionaries *set, struct cold_files *file
                           const struct cold_file *file, uint32_t id,
                           struct cold_dictionary **ret_dictionary);
 
+/* Whether this one is loaded. */
+bool cold_dictionaries_has(struct cold_dictionaries *set, uint32_t id);
+
 #endif

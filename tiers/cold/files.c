@@ -399,6 +399,27 @@ void cold_files_release(struct cold_files *files, struct cold_file *file)
     }
 }
 
+bool cold_files_is_open(struct cold_files *files, uint64_t id, uint32_t *ret_dictionary)
+{
+    pthread_mutex_lock(&files->lock);
+    size_t i = items_find(files, id);
+    const struct cold_file *file =
+        i < files->n && files->items[i]->id == id ? files->items[i] : NULL;
+    bool is_open = file == NULL || (file->fd != -1 && file->dictionary_known);
+    *ret_dictionary = file != NULL ? file->dictionary : 0;
+    pthread_mutex_unlock(&files->lock);
+    return is_open;
+}
+
+void cold_files_dictionary_note(struct cold_files *files, struct cold_file *file,
+                                uint32_t dictionary)
+{
+    pthread_mutex_lock(&files->lock);
+    file->dictionary_known = true;
+    file->dictionary = dictionary;
+    pthread_mutex_unlock(&files->lock);
+}
+
 void cold_files_refuse_direct(struct cold_files *files, int fd)
 {
     int flags = fcntl(fd, F_GETFL);

@@ -22,7 +22,9 @@ struct cold_file {
     unsigned users; /* Number of acquires without a release yet */
     int fd;         /* For reading; -1: not open */
     bool deleted;   /* Not in the registry; the mover removes it after its last user */
-    int cut_fd;     /* For cutting a large deleted file; -1: not open. The mover's */
+    bool dictionary_known;
+    uint32_t dictionary; /* Its id, if known; 0: the segment has none */
+    int cut_fd;          /* For cutting a large deleted file; -1: not open. The mover's */
 
     /* Links of the idle list: open files without users, least recently used first. Deleted files
      * without users are in the list `removable`, by idle_next. */
@@ -74,7 +76,7 @@ bool cold_files_delete(struct cold_files *files, uint64_t id);
 void cold_files_sweep(struct cold_files *files);
 /* Mover. Whether the segment of an acquired file has been deleted. */
 bool cold_files_deleted(struct cold_files *files, const struct cold_file *file);
-/* Mover. The lowest id above `id` of a segment with a durable size, except `but`; 0: none. */
+/* Any thread. The lowest id above `id` of a segment with a durable size, except `but`; 0: none. */
 uint64_t cold_files_after(struct cold_files *files, uint64_t id, uint64_t but);
 /* Mover. Cuts off the bytes beyond the durable size. */
 void cold_files_cut(struct cold_files *files, const struct cold_file *file);
@@ -85,6 +87,12 @@ void cold_files_cut(struct cold_files *files, const struct cold_file *file);
 int cold_files_acquire(struct cold_files *files, uint64_t id, struct cold_file **ret_file,
                        uint64_t *ret_bytes);
 void cold_files_release(struct cold_files *files, struct cold_file *file);
+
+/* Any thread. Whether the segment's file is open and its dictionary is known. Also true if there is no such
+ * segment. */
+bool cold_files_is_open(struct cold_files *files, uint64_t id, uint32_t *ret_dictionary);
+void cold_files_dictionary_note(struct cold_files *files, struct cold_file *file,
+                                uint32_t dictionary);
 
 /* Any thread. Call it when an operation on `fd` has returned EINVAL: some file systems refuse
  * O_DIRECT that way. Turns it off for `fd` and for files opened later. Then repeat the

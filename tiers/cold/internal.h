@@ -49,7 +49,8 @@ struct cold_touched {
 };
 
 struct cold {
-    struct cold_files files; /* Any thread. All fields without such a note are the mover's */
+    struct cold_files files;   /* Any thread. All fields without such a note are the mover's */
+    struct cold_health health; /* Any thread */
     uint64_t segment_bytes;
     uint32_t read_depth;
     uint32_t read_queue;

@@ -14,6 +14,7 @@
  * If a fetch for several records fails, each of them is read again alone. Two limits hold: the
  * number of requests, and the bytes of all their records.
  */
+#include "base/clock.h"
 #include "cold/internal.h"
 #include "cold/read_queue.h"
 
@@ -36,6 +37,9 @@
 
 /* With this many requests in the queue a submit starts them. */
 #define BATCH_REQUESTS 16
+
+/* A reader that has waited this long for a suspended disk starts no further reads. */
+#define SILENT_MS_MAX 1000
 
 struct fetch {
     struct cold_reader *reader;
@@ -65,6 +69,7 @@ struct cold_reader {
     struct fetch *fetches;
     struct fetch *fetches_free;
     unsigned n_fetches_busy;
+    uint64_t waits_since_ms; /* The last completion, or the first fetch after a rest */
     struct cold_read_queue queue;
     struct cold_request *requests_free;
     /* One more than the limit: `done` may submit while its own request still holds its place. */
@@ -268,12 +273,22 @@ static uint64_t fetch_end(const struct fetch *fetch)
     return end;
 }
 
+static void fetch_note(const struct fetch *fetch, int error)
+{
+    const struct cold_place place = {.segment = fetch->requests->location.segment,
+                                     .offset = fetch->offset,
+                                     .bytes = fetch->length};
+    cold_health_read(&fetch->reader->cold->health, &place, error);
+}
+
 static void fetch_read(struct uring_op *op)
 {
     struct fetch *fetch = op->owner;
+    fetch->reader->waits_since_ms = clock_now_ms();
     if (op->result > 0) {
         uint64_t progress = (uint64_t)fetch->progress + (uint32_t)op->result;
         if (progress >= fetch->length || fetch->offset + progress >= fetch_end(fetch)) {
+            fetch_note(fetch, 0);
             fetch_finish(fetch, 0);
             return;
         }
@@ -289,6 +304,7 @@ static void fetch_read(struct uring_op *op)
     } else if (op->result == -EINVAL) {
         cold_files_refuse_direct(&fetch->reader->cold->files, op->fd);
     } else if (op->result != -EAGAIN && op->result != -EINTR) {
+        fetch_note(fetch, -op->result);
         fetch_finish(fetch, uring_status(op->result));
         return;
     }
@@ -344,7 +360,9 @@ void cold_reader_flush(struct cold_reader *reader)
         }
         struct fetch *fetch = reader->fetches_free;
         reader->fetches_free = fetch->next_free;
-        reader->n_fetches_busy++;
+        if (reader->n_fetches_busy++ == 0) {
+            reader->waits_since_ms = clock_now_ms();
+        }
         fetch_take(fetch, requests);
         fetch_queue(fetch);
     }
@@ -403,6 +421,10 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
 {
     if (reader->closing) {
         return TIERS_STOPPED;
+    }
+    if (atomic_load_explicit(&reader->cold->health.suspended, memory_order_relaxed) &&
+        reader->n_fetches_busy > 0 && clock_now_ms() - reader->waits_since_ms > SILENT_MS_MAX) {
+        return TIERS_IO;
     }
     if (reader->n_requests == reader->n_requests_max) {
         return TIERS_BUSY;

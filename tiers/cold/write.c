@@ -113,6 +113,7 @@ void cold_write_begin(struct cold *cold)
 static void write_failed(struct cold *cold, int error)
 {
     if (cold->failure == 0) {
+        cold_health_written(&cold->health, error);
         cold->failure = cold_fail(cold, uring_status(error),
                                   "cannot write cold segment %016" PRIx64 " in %s: %s",
                                   cold->active->id, cold->files.directory, strerror(error));
@@ -143,6 +144,7 @@ static void buffer_written(struct uring_op *op)
     if (op->result > 0) {
         uint32_t written = buffer->written + (uint32_t)op->result;
         assert(written <= buffer->length);
+        atomic_fetch_add(&cold->health.writes, 1);
         /* The rest must begin with a whole block. */
         if (written < buffer->length) {
             written = (uint32_t)cold_align_down(written);

@@ -60,8 +60,8 @@ size_t mover_compact_choose(const struct warm_segment *segments, size_t n,
     return best;
 }
 
-/* Deletes the row first. If its file then stays, the next start deletes it. */
-static int segment_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
+/* Deletes the segment's row, unless it has live records. */
+static int row_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
 {
     struct warm_write *write = NULL;
     struct warm_segment segment;
@@ -85,25 +85,31 @@ static int segment_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
     error = warm_write_commit(write);
     if (error == 0) {
         mover_copies_forget(mover, id);
-        cold_segment_delete(mover->tiers->cold, id);
-        engine_count(&mover->tiers->counters.compacted_segments, 1);
         *ret_dropped = true;
     }
     return error;
 }
 
-/* While a checkpoint is open, it may still read the segment. A later compaction drops it then. */
+/* While a checkpoint is open, it may still read the segment. A later compaction drops it then.
+ * The row goes first. If the file then stays, the next start deletes it. */
 static int segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped)
 {
     struct tiers *tiers = mover->tiers;
     int error = 0;
     pthread_mutex_lock(&tiers->export_mutex);
-    if (atomic_load(&tiers->exports) == 0) {
-        error = segment_remove(mover, id, ret_dropped);
-    } else {
+    bool exported = atomic_load(&tiers->exports) != 0;
+    if (exported) {
         *ret_dropped = true;
+    } else {
+        error = row_remove(mover, id, ret_dropped);
     }
     pthread_mutex_unlock(&tiers->export_mutex);
+    if (error == 0 && !exported && *ret_dropped) {
+        mover_cold_enter(mover);
+        cold_segment_delete(tiers->cold, id);
+        mover_cold_leave(mover);
+        engine_count(&tiers->counters.compacted_segments, 1);
+    }
     return error;
 }
 
@@ -118,9 +124,9 @@ static void damage_report(struct mover *mover, unsigned places, const char *text
     mover->compaction.current->damages += places;
 }
 
-static void compaction_free(struct compaction *compaction)
+static void compaction_free(struct mover *mover, struct compaction *compaction)
 {
-    cold_scan_close(compaction->scan);
+    mover_scan_close(mover, compaction->scan);
     for (size_t i = 0; i < BATCHES_AT_ONCE; i++) {
         compact_batch_close(compaction->batches[i]);
     }
@@ -134,7 +140,7 @@ void mover_compact_abandon(struct mover *mover)
         if (compaction->damages == 0 && compaction->odd[0] != '\0') {
             damage_report(mover, 1, compaction->odd);
         }
-        compaction_free(compaction);
+        compaction_free(mover, compaction);
         mover->compaction.current = NULL;
     }
 }
@@ -178,7 +184,7 @@ static bool compaction_begin(struct mover *mover, uint64_t id)
             more = compaction->batches[i] != NULL;
         }
         if (compaction->batches[0] != NULL) {
-            error = cold_scan_open(mover->tiers->cold, id, &compaction->scan);
+            error = mover_scan_open(mover, id, &compaction->scan);
         }
     }
     if (error == 0) {
@@ -186,7 +192,7 @@ static bool compaction_begin(struct mover *mover, uint64_t id)
         return true;
     }
     if (compaction != NULL) {
-        compaction_free(compaction);
+        compaction_free(mover, compaction);
     }
     segment_failed(mover, id, error);
     return false;
@@ -198,10 +204,10 @@ static void compaction_repeat(struct mover *mover)
 {
     struct compaction *compaction = mover->compaction.current;
     uint64_t id = compaction->segment;
-    cold_scan_close(compaction->scan);
+    mover_scan_close(mover, compaction->scan);
     compaction->scan = NULL;
     compaction->verify = true;
-    int error = cold_scan_open(mover->tiers->cold, id, &compaction->scan);
+    int error = mover_scan_open(mover, id, &compaction->scan);
     if (error) {
         mover_compact_abandon(mover);
         segment_failed(mover, id, error);
@@ -216,7 +222,7 @@ static void compaction_end(struct mover *mover)
     unsigned damages = compaction->damages;
     bool dropped = false;
     /* The file's space is free only when nobody has it open. */
-    cold_scan_close(compaction->scan);
+    mover_scan_close(mover, compaction->scan);
     compaction->scan = NULL;
     int error = segment_drop(mover, id, &dropped);
     if (error == 0 && !dropped && !compaction->verify) {
@@ -308,7 +314,9 @@ static const struct compact_batch *records_move(struct mover *mover)
     unsigned n_wanted = 1;
     unsigned n = 0;
     bool finished = false;
+    mover_cold_enter(mover);
     bool more = records_prepare(compaction, 0) && several;
+    mover_cold_leave(mover);
     producer_init(&producer, records_prepare, compaction, 1);
     do {
         current = compaction->batches[n % BATCHES_AT_ONCE];
@@ -320,8 +328,8 @@ static const struct compact_batch *records_move(struct mover *mover)
             producer_allow(&producer, n_wanted);
         }
         finished = prepared && records_point(mover, current);
-    } while (finished && producer_await(&producer, ++n));
-    unsigned n_prepared = producer_stop(&producer);
+    } while (finished && mover_producer_await(mover, &producer, ++n));
+    unsigned n_prepared = mover_producer_stop(mover, &producer);
     /* If batch `n` has failed, the later ones get no pointers. */
     for (unsigned i = n + 1; !finished && i < n_prepared; i++) {
         (void)records_take(mover, compaction->batches[i % BATCHES_AT_ONCE]);

@@ -5,7 +5,7 @@
  * knows every file.
  *
  * Failures: after a full disk the batch is abandoned, to which nothing points yet, and the work
- * pauses. A failed sync stops the engine.
+ * pauses. A failed sync stops the engine, unless the disk is watched (tiers/cold_disk.h).
  */
 #include "mover/private.h"
 
@@ -22,7 +22,8 @@ void mover_copies_open(struct mover *mover)
 
 bool mover_copies_paused(const struct mover *mover, uint64_t now_ms)
 {
-    return now_ms < mover->copies.retry_ms;
+    return now_ms < mover->copies.retry_ms ||
+           atomic_load(&cold_health_of(mover->tiers->cold)->suspended);
 }
 
 uint64_t mover_copies_wait_ms(struct mover *mover, uint64_t now_ms)
@@ -96,13 +97,16 @@ static void copying_failed(struct mover *mover, const struct copies *copies, con
     struct tiers *tiers = mover->tiers;
     /* TIERS_STOPPED: the failed fsync was part of an append. */
     if (copies->error == TIERS_STOPPED ||
-        (copies->step == COPIES_SYNC && copies->error == TIERS_IO)) {
+        (copies->step == COPIES_SYNC && copies->error == TIERS_IO &&
+         !atomic_load(&cold_health_of(tiers->cold)->watched))) {
         engine_fail(tiers, TIERS_IO, what);
         return;
     }
     engine_event(tiers, TIERS_EVENT_WARNING, "cold_paused", "%s, nothing is lost: %s", what,
                  cold_error_text(tiers->cold));
+    mover_cold_enter(mover);
     cold_abandon(tiers->cold);
+    mover_cold_leave(mover);
     mover->copies.retry_ms = engine_now_ms(tiers) + RETRY_MS;
 }
 

@@ -136,9 +136,8 @@ static bool values_point(struct mover *mover, const struct demote_batch *batch)
 {
     struct mover_demotion *demotion = &mover->demotion;
     bool changes = batch->chosen_keys > 0 || (batch->decision.repack_always && batch->n > 0);
-    if (!values_take(mover, batch) ||
-        (changes && !mover_copies_pointed(mover, demote_batch_point(batch),
-                                          "demoted values could not be indexed"))) {
+    if (changes && !mover_copies_pointed(mover, demote_batch_point(batch),
+                                         "demoted values could not be indexed")) {
         return false;
     }
     demotion->in_window |= batch->chosen_keys > 0;
@@ -234,7 +233,10 @@ static unsigned values_move(struct mover *mover,
     bool several =
         mover->threaded && !mover->copies.one_by_one && batches[BATCHES_AT_ONCE - 1] != NULL;
     bool urgent = several && mover_demote_urgent(mover, 0);
+    uint64_t flushes = mover->deputy.flushes;
+    mover_cold_enter(mover);
     demote_batch_prepare(batches[0], urgent ? batch_ahead(&run, 1) : NULL, 0);
+    mover_cold_leave(mover);
     producer_init(&run.producer, values_prepare, &run, 1);
     bool finished = false;
     unsigned n = 0;
@@ -243,10 +245,12 @@ static unsigned values_move(struct mover *mover,
         if (several) {
             next_allow(&run, current, n);
         }
-        finished = values_point(mover, current);
+        /* The deputy may have put any number of keys between those of the batch: too many to pack. */
+        finished = values_take(mover, current) && mover->deputy.flushes == flushes &&
+                   values_point(mover, current);
         atomic_store(&run.n_pointed, ++n);
-    } while (finished && producer_await(&run.producer, n));
-    unsigned n_prepared = producer_stop(&run.producer);
+    } while (finished && mover_producer_await(mover, &run.producer, n));
+    unsigned n_prepared = mover_producer_stop(mover, &run.producer);
     run_end(&run, n - 1, n_prepared, finished);
     return n_prepared;
 }

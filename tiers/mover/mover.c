@@ -36,6 +36,7 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
         return error;
     }
     pthread_mutex_init(&mover->mutex, NULL);
+    pthread_mutex_init(&mover->deputy.turn, NULL);
     mover->tiers = tiers;
     mover_requests_open(mover);
     mover_flush_open(mover);
@@ -50,6 +51,7 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
 
 void mover_close(struct mover *mover)
 {
+    mover_deputy_stop(mover);
     if (mover->threaded) {
         mover_requests_stop(mover);
         pthread_join(mover->thread, NULL);
@@ -60,6 +62,7 @@ void mover_close(struct mover *mover)
     mover_scrub_warm_close(mover);
     warm_read_close(mover->read);
     mover_requests_close(mover);
+    pthread_mutex_destroy(&mover->deputy.turn);
     pthread_mutex_destroy(&mover->mutex);
     free(mover);
 }
@@ -72,12 +75,11 @@ static bool demotion_first(struct mover *mover)
            mover_demote_due(mover);
 }
 
-/* Flushes what is due, or everything if a caller asks. True: it has tried. */
-static bool flush_step(struct mover *mover)
+bool mover_flush_step(struct mover *mover, bool yields)
 {
     uint64_t ticket = 0;
     bool wanted = mover_flush_wanted(mover, &ticket);
-    if (!wanted && (!mover_flush_due(mover) || demotion_first(mover))) {
+    if (!wanted && (!mover_flush_due(mover) || (yields && demotion_first(mover)))) {
         return false;
     }
     mover->batches_since_flush = 0;
@@ -114,9 +116,11 @@ bool mover_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
     mover_damage_tell(mover);
+    mover_cold_enter(mover);
     cold_sweep(tiers->cold);
+    mover_cold_leave(mover);
     policy_switch(mover);
-    bool flushed = flush_step(mover);
+    bool flushed = mover_flush_step(mover, true);
     if (atomic_load(&tiers->stopped) != 0) {
         return false;
     }
@@ -176,12 +180,18 @@ static void *mover_run(void *argument)
     pthread_setname_np(pthread_self(), "tiers mover");
     struct mover *mover = argument;
     bool more = false;
+    pthread_mutex_lock(&mover->deputy.turn);
+    mover->deputy.takes_turns = true;
     while (mover_requests_await(mover, more ? 0 : longest_sleep_ms(mover))) {
         more = mover_step(mover);
         if (!more) {
+            mover_cold_enter(mover);
             cold_rest(mover->tiers->cold);
+            mover_cold_leave(mover);
         }
     }
+    mover->deputy.takes_turns = false;
+    pthread_mutex_unlock(&mover->deputy.turn);
     return NULL;
 }
 

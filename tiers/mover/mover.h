@@ -1,4 +1,4 @@
-/* The mover: the only thread that writes to the warm and the cold tier.
+/* The mover: the only thread that writes to the warm and the cold tier, except for its deputy.
  *
  * It works in bounded steps, the most urgent first: flush dirty records, demote while the warm tier
  * is over its budget, promote values that readers offered, compact segments that are mostly dead. A
@@ -14,6 +14,10 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover);
 int mover_start(struct mover *mover);
 /* Stops the thread if it runs, drops queued offers, frees everything. */
 void mover_close(struct mover *mover);
+
+/* See mover/deputy.h. One thread at a time; both may be repeated. */
+void mover_deputy_start(struct mover *mover);
+void mover_deputy_stop(struct mover *mover);
 
 /* Any thread. */
 void mover_wake(struct mover *mover);

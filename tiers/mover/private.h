@@ -10,6 +10,7 @@
 #include "mover/copies.h"
 #include "mover/demote.h"
 #include "mover/demote_batch.h"
+#include "mover/deputy.h"
 #include "mover/flush.h"
 #include "mover/mover.h"
 #include "mover/promote.h"
@@ -30,6 +31,7 @@ struct mover {
     unsigned batches_since_compaction;
     unsigned steps_since_scrub;
 
+    struct mover_deputy deputy;
     struct mover_requests requests;
     struct mover_flushes flushes;
     struct mover_demotion demotion;
@@ -42,5 +44,9 @@ struct mover {
     struct mover_scrub scrub;
     struct mover_scrub_warm scrub_warm;
 };
+
+/* Flushes what is due, or everything if a caller asks. `yields`: urgent demotion may go first. True: it
+ * has tried. */
+bool mover_flush_step(struct mover *mover, bool yields);
 
 #endif

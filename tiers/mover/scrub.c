@@ -34,7 +34,7 @@ void mover_scrub_open(struct mover *mover)
 
 void mover_scrub_close(struct mover *mover)
 {
-    cold_scan_close(mover->scrub.scan);
+    mover_scan_close(mover, mover->scrub.scan);
 }
 
 /* Moves to the next segment. False: the pass is complete. */
@@ -87,7 +87,7 @@ static void segment_scrub_end(struct mover *mover, int status)
                      cold_error_text(tiers->cold));
         mover_trouble_note(mover, id, false);
     }
-    cold_scan_close(mover->scrub.scan);
+    mover_scan_close(mover, mover->scrub.scan);
     mover->scrub.scan = NULL;
 }
 
@@ -98,11 +98,13 @@ static void segment_scrub(struct mover *mover)
     uint64_t before = cold_scan_bytes_read(scrub->scan);
     uint64_t bytes = 0;
     int status = 0;
+    mover_cold_enter(mover);
     while (status == 0 && bytes < STEP_BYTES) {
         struct cold_item item;
         status = cold_scan_next(scrub->scan, &item);
         bytes = cold_scan_bytes_read(scrub->scan) - before;
     }
+    mover_cold_leave(mover);
     mover_scrub_pay(mover, bytes);
     engine_count(&mover->tiers->counters.scrubbed_bytes, bytes);
     if (status != 0) {
@@ -113,7 +115,7 @@ static void segment_scrub(struct mover *mover)
 static bool cold_scrub_step(struct mover *mover, uint64_t now_ms)
 {
     struct mover_scrub *scrub = &mover->scrub;
-    if (now_ms < scrub->pass_ms) {
+    if (now_ms < scrub->pass_ms || atomic_load(&cold_health_of(mover->tiers->cold)->suspended)) {
         return false;
     }
     if (scrub->scan == NULL) {
@@ -121,7 +123,7 @@ static bool cold_scrub_step(struct mover *mover, uint64_t now_ms)
             cold_pass_end(mover);
             return false;
         }
-        int status = cold_scan_open(mover->tiers->cold, scrub->segment, &scrub->scan);
+        int status = mover_scan_open(mover, scrub->segment, &scrub->scan);
         if (status != 0) {
             segment_scrub_end(mover, status);
             return true;

@@ -62,6 +62,15 @@ static void warm_run(struct reader_job *job, struct warm_read *snapshot)
     }
 }
 
+/* On a thread of the pool. */
+static void prepare_run(struct reader_job *job, struct warm_read *snapshot)
+{
+    struct operation *operation = (struct operation *)job;
+    (void)snapshot;
+    operation->status =
+        cold_segment_prepare(operation->reader->tiers->cold, operation->item.location.segment);
+}
+
 static void warm_returned(struct reader_job *job)
 {
     operation_complete((struct operation *)job);
@@ -101,9 +110,26 @@ static int warm_submit(struct operation *operation)
     return 0;
 }
 
+static int prepare_submit(struct operation *operation)
+{
+    struct tiers_reader *reader = operation->reader;
+    operation->stage = STAGE_PREPARE;
+    operation->job = (struct reader_job){
+        .inbox = &reader->inbox, .run = prepare_run, .returned = warm_returned, .is_long = true};
+    return reader_pool_submit(reader->tiers->reader_pool, &operation->job) ? 0 : TIERS_BUSY;
+}
+
 static int stage_submit(struct operation *operation, enum stage stage)
 {
-    int error = stage == STAGE_WARM ? warm_submit(operation) : cold_submit(operation);
+    int error = 0;
+    if (stage == STAGE_WARM) {
+        error = warm_submit(operation);
+    } else if (operation->may_wait || cold_segment_is_prepared(operation->reader->tiers->cold,
+                                                               operation->item.location.segment)) {
+        error = cold_submit(operation);
+    } else {
+        error = prepare_submit(operation);
+    }
     return error == 0 ? TIERS_PENDING : error;
 }
 
@@ -165,6 +191,11 @@ static int operation_advance(struct operation *operation, const struct tiers_rec
         status = stage_submit(operation, STAGE_COLD);
         if (status == TIERS_PENDING) {
             return status;
+        }
+    } else if (operation->stage == STAGE_PREPARE) {
+        status = status == 0 ? cold_submit(operation) : status;
+        if (status == 0) {
+            return TIERS_PENDING;
         }
     } else if (operation->stage == STAGE_WARM) {
         reader_warm_answered(reader, &operation->query, status, operation->record);

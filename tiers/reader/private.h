@@ -16,8 +16,8 @@ struct query {
     uint64_t ticket; /* From the miss in hot: see hot_admit */
 };
 
-/* What an operation waits for: a look-up in the warm tier, or the cold disk. */
-enum stage { STAGE_WARM, STAGE_COLD };
+/* What an operation waits for: a look-up in the warm tier, cold_segment_prepare, or the cold disk. */
+enum stage { STAGE_WARM, STAGE_PREPARE, STAGE_COLD };
 
 /* A read in progress. The reader owns the memory. `read` is NULL after a cancel. While a thread of
  * the pool runs the job, only that thread uses `status`, `record` and `item`. */

@@ -64,6 +64,10 @@ static void range_run(struct reader_job *job, struct warm_read *snapshot)
         read->status =
             page_fill(read->reader->tiers, snapshot, &read->query, &read->cancelled, &read->page);
     }
+    for (size_t i = 0; i < read->page.n_cold && read->status == 0; i++) {
+        read->status =
+            cold_segment_prepare(read->reader->tiers->cold, read->page.cold[i].location.segment);
+    }
 }
 
 static void range_returned(struct reader_job *job)

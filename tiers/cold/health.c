@@ -1,0 +1,208 @@
+/* See cold/health.h.
+ *
+ * A check looks for the directory and for one segment, another each time. Then it tries a file of its
+ * own, so that it also notices a disk that nobody uses. Last it asks what the real work has met: a disk
+ * may fail in parts only.
+ *
+ * A lack of space, memory or descriptors is no failure of the disk. */
+#include "cold/health.h"
+
+#include "base/clock.h"
+#include "base/error_text.h"
+#include "base/file.h"
+#include "cold/internal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PROBE_NAME ".probe"
+/* Unreadable places that are closer than this count as one. */
+#define PLACES_APART_BYTES (64u << 10)
+/* A failed write counts for this long. The mover tries again much earlier, if it still has work. */
+#define WRITE_FAILED_MS 10000
+
+void cold_health_open(struct cold_health *health)
+{
+    pthread_mutex_init(&health->lock, NULL);
+}
+
+void cold_health_close(struct cold_health *health)
+{
+    pthread_mutex_destroy(&health->lock);
+}
+
+struct cold_health *cold_health_of(struct cold *cold)
+{
+    return &cold->health;
+}
+
+static bool is_failure(int error)
+{
+    return uring_status(error) == TIERS_IO || uring_status(error) == TIERS_ACCESS;
+}
+
+/* ---- What the real work meets ---- */
+
+static bool is_near(const struct cold_place *one, const struct cold_place *other)
+{
+    return one->segment == other->segment &&
+           one->offset < other->offset + other->bytes + PLACES_APART_BYTES &&
+           other->offset < one->offset + one->bytes + PLACES_APART_BYTES;
+}
+
+/* A full list stays until the check can read one of its places. Otherwise a disk that fails every
+ * other read would come and go. */
+void cold_health_read(struct cold_health *health, const struct cold_place *place, int error)
+{
+    if (error == 0) {
+        atomic_fetch_add_explicit(&health->reads, 1, memory_order_relaxed);
+    }
+    if (error == 0 ? atomic_load(&health->n_bad) == 0 : !is_failure(error)) {
+        return;
+    }
+    pthread_mutex_lock(&health->lock);
+    unsigned n = atomic_load(&health->n_bad);
+    unsigned i = 0;
+    while (i < n && !is_near(&health->bad[i], place)) {
+        i++;
+    }
+    if (n < COLD_BAD_PLACES_MAX && error == 0) {
+        atomic_store(&health->n_bad, 0);
+    } else if (n < COLD_BAD_PLACES_MAX && i == n) {
+        health->bad[n] = *place;
+        atomic_store(&health->n_bad, n + 1);
+    }
+    pthread_mutex_unlock(&health->lock);
+}
+
+void cold_health_written(struct cold_health *health, int error)
+{
+    if (error == 0) {
+        atomic_fetch_add(&health->writes, 1);
+    }
+    atomic_store(&health->write_failed_ms, clock_now_ms());
+    atomic_store(&health->write_error, is_failure(error) ? error : 0);
+}
+
+/* ---- The check. Its steps return 0 or an errno value ---- */
+
+/* The open directory outlives an unmount, so its path must still lead to it. */
+static int directory_find(const struct cold_files *files)
+{
+    struct stat opened;
+    struct stat named;
+    if (fstat(files->directory_fd, &opened) != 0 || stat(files->directory, &named) != 0) {
+        return errno == ENOTDIR ? ENOENT : errno;
+    }
+    return opened.st_dev == named.st_dev && opened.st_ino == named.st_ino ? 0 : ENOENT;
+}
+
+/* Stays with a segment that it does not find. */
+static int segment_find(struct cold *cold, char ret_name[COLD_NAME_BYTES])
+{
+    uint64_t *found = &cold->health.segment_found;
+    uint64_t id = cold_files_after(&cold->files, *found, 0);
+    id = id != 0 ? id : cold_files_after(&cold->files, 0, 0);
+    cold_name_print(id, ret_name);
+    struct stat status;
+    int error = id == 0 || fstatat(cold->files.directory_fd, ret_name, &status, 0) == 0 ? 0 : errno;
+    /* The mover may have deleted it meanwhile. */
+    if (error != 0 && cold_files_after(&cold->files, id - 1, 0) == id) {
+        return error;
+    }
+    *found = id;
+    return 0;
+}
+
+/* Overwrites one block, which costs the disk least. *ret_what names the step that has failed. */
+static int probe_try(struct cold *cold, const char **ret_what)
+{
+    unsigned char block[COLD_BLOCK_BYTES] = {0};
+    int fd = file_open(cold->files.directory_fd, PROBE_NAME, O_RDWR | O_CREAT | O_DSYNC, 0640);
+    int error = fd == -1 || file_write(fd, block, sizeof(block), 0) != 0 ? errno : 0;
+    *ret_what = "write";
+    if (error == 0) {
+        atomic_fetch_add(&cold->health.writes, 1);
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* The read must reach the disk */
+        error = file_read(fd, block, sizeof(block), 0) < 0 ? errno : 0;
+        *ret_what = "read";
+    }
+    if (fd != -1) {
+        (void)close(fd);
+    }
+    return error;
+}
+
+static int place_read(struct cold *cold, const struct cold_place *place)
+{
+    struct cold_file *file = NULL;
+    uint64_t file_bytes = 0;
+    int status = cold_files_acquire(&cold->files, place->segment, &file, &file_bytes);
+    if (status != 0) {
+        return status == TIERS_IO ? EIO : status == TIERS_ACCESS ? EACCES : 0;
+    }
+    void *bytes = aligned_alloc(COLD_BLOCK_BYTES, place->bytes);
+    int error = bytes == NULL                                                 ? ENOMEM
+                : file_read(file->fd, bytes, place->bytes, place->offset) < 0 ? errno
+                                                                              : 0;
+    free(bytes);
+    cold_files_release(&cold->files, file);
+    return error;
+}
+
+/* Reads the places of a full list again. Nobody else changes such a list. */
+static int bad_places_try(struct cold *cold)
+{
+    struct cold_health *health = &cold->health;
+    int error = 0;
+    if (atomic_load(&health->n_bad) < COLD_BAD_PLACES_MAX) {
+        return 0;
+    }
+    for (size_t i = 0; i < COLD_BAD_PLACES_MAX; i++) {
+        error = place_read(cold, &health->bad[i]);
+        if (error == 0) {
+            pthread_mutex_lock(&health->lock);
+            atomic_store(&health->n_bad, 0);
+            pthread_mutex_unlock(&health->lock);
+            break;
+        }
+    }
+    return error;
+}
+
+int cold_health_check(struct cold *cold, bool writes, char *error_text, size_t error_text_size)
+{
+    const struct cold_health *health = &cold->health;
+    char name[COLD_NAME_BYTES] = "";
+    const char *what = "read";
+    int error = directory_find(&cold->files);
+    error = error == 0 ? segment_find(cold, name) : error;
+    if (error == ENOENT) {
+        error_text_print(error_text, error_text_size,
+                         "is gone: %s%s%s was unmounted, removed or replaced",
+                         cold->files.directory, name[0] != '\0' ? "/" : "", name);
+        return TIERS_NOT_FOUND;
+    }
+    if (!is_failure(error) && writes) {
+        error = probe_try(cold, &what);
+    }
+    if (!is_failure(error)) {
+        what = "read";
+        error = bad_places_try(cold);
+    }
+    uint64_t failed_ms = atomic_load(&health->write_failed_ms);
+    if (!is_failure(error) && clock_now_ms() - failed_ms < WRITE_FAILED_MS) {
+        what = "write";
+        error = atomic_load(&health->write_error);
+    }
+    if (!is_failure(error)) {
+        return 0;
+    }
+    error_text_print(error_text, error_text_size, "fails: cannot %s %s: %s", what,
+                     cold->files.directory, strerror(error));
+    return TIERS_IO;
+}

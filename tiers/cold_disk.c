@@ -1,0 +1,32 @@
+/* See tiers/cold_disk.h. The work is done in cold/health.c and mover/deputy.c. */
+#include "tiers/cold_disk.h"
+
+#include "engine.h"
+#include "mover/mover.h"
+
+void tiers_cold_watch(struct tiers *tiers)
+{
+    atomic_store(&cold_health_of(tiers->cold)->watched, true);
+}
+
+int tiers_cold_check(struct tiers *tiers, bool writes, char *error_text, size_t error_text_size)
+{
+    return cold_health_check(tiers->cold, writes, error_text, error_text_size);
+}
+
+void tiers_cold_progress(const struct tiers *tiers, uint64_t *ret_reads, uint64_t *ret_writes)
+{
+    const struct cold_health *health = cold_health_of(tiers->cold);
+    *ret_reads = atomic_load(&health->reads);
+    *ret_writes = atomic_load(&health->writes);
+}
+
+void tiers_cold_suspend(struct tiers *tiers, bool suspended)
+{
+    atomic_store(&cold_health_of(tiers->cold)->suspended, suspended);
+    if (suspended) {
+        mover_deputy_start(tiers->mover);
+    } else {
+        mover_deputy_stop(tiers->mover);
+    }
+}

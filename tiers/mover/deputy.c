@@ -1,0 +1,105 @@
+/* See mover/deputy.h. Without flushes the applier would soon stop, although writes need no cold disk.
+ *
+ * The deputy runs only while the disk is suspended. A mover that hangs may hold a snapshot of the warm
+ * tier, so that LMDB cannot use pages again. Its file never shrinks. So the deputy rests once the file
+ * has grown by a limit. If the thread cannot start, writes wait for the disk. */
+#include "mover/private.h"
+#include "mover/producer.h"
+
+#include <time.h>
+
+#define GROWTH_BYTES_MIN (256ull << 20)
+#define PAUSE_NS         10000000
+
+void mover_cold_enter(struct mover *mover)
+{
+    if (mover->deputy.takes_turns) {
+        pthread_mutex_unlock(&mover->deputy.turn);
+    }
+}
+
+void mover_cold_leave(struct mover *mover)
+{
+    if (mover->deputy.takes_turns) {
+        pthread_mutex_lock(&mover->deputy.turn);
+    }
+}
+
+int mover_scan_open(struct mover *mover, uint64_t id, struct cold_scan **ret_scan)
+{
+    mover_cold_enter(mover);
+    int error = cold_scan_open(mover->tiers->cold, id, ret_scan);
+    mover_cold_leave(mover);
+    return error;
+}
+
+void mover_scan_close(struct mover *mover, struct cold_scan *scan)
+{
+    mover_cold_enter(mover);
+    cold_scan_close(scan);
+    mover_cold_leave(mover);
+}
+
+bool mover_producer_await(struct mover *mover, struct producer *producer, unsigned n)
+{
+    mover_cold_enter(mover);
+    bool made = producer_await(producer, n);
+    mover_cold_leave(mover);
+    return made;
+}
+
+unsigned mover_producer_stop(struct mover *mover, struct producer *producer)
+{
+    mover_cold_enter(mover);
+    unsigned n = producer_stop(producer);
+    mover_cold_leave(mover);
+    return n;
+}
+
+static uint64_t file_bytes(const struct mover *mover)
+{
+    struct warm_usage usage;
+    warm_usage(mover->tiers->warm, &usage);
+    return usage.file_bytes;
+}
+
+static void *deputy_run(void *argument)
+{
+    pthread_setname_np(pthread_self(), "tiers deputy");
+    struct mover *mover = argument;
+    struct mover_deputy *deputy = &mover->deputy;
+    uint64_t growth_bytes = mover->tiers->options.warm_bytes;
+    uint64_t bytes_max =
+        file_bytes(mover) + (growth_bytes > GROWTH_BYTES_MIN ? growth_bytes : GROWTH_BYTES_MIN);
+    while (!atomic_load(&deputy->stop)) {
+        bool flushed = false;
+        if (file_bytes(mover) < bytes_max && pthread_mutex_trylock(&deputy->turn) == 0) {
+            flushed = mover_flush_step(mover, false);
+            deputy->flushes += flushed;
+            pthread_mutex_unlock(&deputy->turn);
+        }
+        if (!flushed) {
+            nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
+        }
+    }
+    return NULL;
+}
+
+void mover_deputy_start(struct mover *mover)
+{
+    struct mover_deputy *deputy = &mover->deputy;
+    if (mover->threaded && !deputy->started) {
+        atomic_store(&deputy->stop, false);
+        deputy->started = pthread_create(&deputy->thread, NULL, deputy_run, mover) == 0;
+    }
+}
+
+void mover_deputy_stop(struct mover *mover)
+{
+    struct mover_deputy *deputy = &mover->deputy;
+    if (deputy->started) {
+        atomic_store(&deputy->stop, true);
+        pthread_join(deputy->thread, NULL);
+        deputy->started = false;
+    }
+}
