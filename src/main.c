@@ -487,6 +487,7 @@ static int node_close(struct node *node)
     if (node->replica != NULL && node->http != NULL) {
         replica_hand_over(node->replica);
     }
+    storage_closing(&node->storage, node->config.drain_timeout);
     if (node->http != NULL) {
         http_server_stop(node->http, (uint32_t)node->config.drain_timeout);
     }
@@ -499,11 +500,9 @@ static int node_close(struct node *node)
     http_server_free(node->http);
     feed_free(node->feed);
     backups_close(node->backups);
-    if (node->storage.tiers != NULL) {
-        int error = tiers_close(node->storage.tiers);
-        if (error != 0) {
-            result = fail_start("last flush failed", tiers_strerror(error));
-        }
+    int error = storage_close(&node->storage);
+    if (error != 0) {
+        result = fail_start("last flush failed", tiers_strerror(error));
     }
     protection_close(&node->protection);
     if (node->datadir_opened) {
@@ -514,7 +513,6 @@ static int node_close(struct node *node)
     node->feed = NULL;
     node->backups = NULL;
     node->replica = NULL;
-    node->storage.tiers = NULL;
     node->datadir_opened = false;
     return result;
 }

@@ -65,6 +65,7 @@ set(libs_bench benchlib PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_ZLIB PkgConfig:
 set(libs_node tierkv_node tierkv_raft ${libs_tiers})
 set(libs_base tierkv_base)
 set(libs_backup tierkv_backup)
+set(libs_storage tierkv_storage)
 set(libs_faults faultlib PkgConfig::TIERKV_LMDB)
 
 # Several drivers of Raft over a simulated network and the log's disk in memory. Its objects are named before

@@ -38,7 +38,7 @@ extern "C" {
     X(TIERKV_UNREACHABLE, -2, "no endpoint answered")                                              \
     X(TIERKV_TIMEOUT, -3, "no answer in time")                                                     \
     X(TIERKV_REFUSED, -4, "the server refused the request")                                        \
-    X(TIERKV_UNAVAILABLE, -5, "the cluster has no leader or is overloaded")                        \
+    X(TIERKV_UNAVAILABLE, -5, "the cluster cannot serve the request")                              \
     X(TIERKV_OUTCOME_UNKNOWN, -6, "the write may or may not have happened")                        \
     X(TIERKV_INVALID, -7, "an argument is out of its range")                                       \
     X(TIERKV_NO_MEMORY, -8, "out of memory")                                                       \

@@ -194,6 +194,9 @@
     X(bytes, scrub_bytes_per_second_max, "8MiB", 0, 1125899906842624, DISKS, MORE,                 \
       "Limit on reads of the verification; 0 means no limit.",                                     \
       "Raise it if the disks hold more than can be verified in scrub-interval.")                   \
+    X(ms, cold_disk_timeout, "8s", 100, 3600000, DISKS, MORE,                                      \
+      "Time without an answer after which the disk of cold-dir counts as hanging.",                \
+      "Raise it if a disk that is only slow makes its node not ready.")                            \
     X(flag, direct_io, "true", 0, 0, DISKS, MORE,                                                  \
       "Bypasses the page cache for the cold tier where the file system allows it.",                \
       "Turn it off if the machine has memory to spare for the page cache.")                        \

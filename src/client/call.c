@@ -154,8 +154,11 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_DONE;
     }
     if ((status == 307 || status == 308) && answer->redirect[0] != '\0') {
-        snprintf(client->error_text, sizeof(client->error_text), "%s names %s as the leader",
-                 endpoint, answer->redirect);
+        /* The leader's own word about its disk tells the user more. */
+        if (strcmp(client->code, "storage") != 0) {
+            snprintf(client->error_text, sizeof(client->error_text), "%s names %s as the leader",
+                     endpoint, answer->redirect);
+        }
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_FOLLOW;
     }

@@ -11,6 +11,7 @@
 
 #include <assert.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* A read-index operation, and the reads that wait for it. */
@@ -554,6 +555,20 @@ static void vanished_look(struct loop *loop)
     }
 }
 
+/* The cold disk is the likely cause if it hangs. */
+static void time_out(struct request *request)
+{
+    struct replica_status status;
+    char message[REPLICA_COLD_CAUSE_BYTES + 64];
+
+    replica_status(request->loop->server->options.replica, &status);
+    bool hangs = status.cold_disk.state == REPLICA_COLD_HANGS;
+    snprintf(message, sizeof(message), "the request was not answered in time%s%s",
+             hangs ? "; " : "", hangs ? status.cold_disk.cause : "");
+    give_up(request, "timeout",
+            hangs && request->outcome_known ? REPLICA_COLD_DISK : REPLICA_UNKNOWN, message);
+}
+
 void request_expire(struct loop *loop)
 {
     uint64_t limit = (uint64_t)loop->server->options.request_timeout_ms * 1000;
@@ -574,7 +589,7 @@ void request_expire(struct loop *loop)
             request_list(request);
             continue;
         }
-        give_up(request, "timeout", REPLICA_UNKNOWN, "the request was not answered in time");
+        time_out(request);
     }
 }
 

@@ -245,6 +245,23 @@ static void respond_no_space(h2o_req_t *req, struct loop *loop, enum outcome out
                   outcome);
 }
 
+const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error)
+{
+    struct replica_status status;
+
+    if (error != TIERS_IO && error != TIERS_ACCESS && error != TIERS_CORRUPT &&
+        error != TIERS_BUSY) {
+        return NULL;
+    }
+    replica_status(loop->server->options.replica, &status);
+    if (status.cold_disk.state != REPLICA_COLD_WORKS) {
+        return h2o_strdup(&req->pool, status.cold_disk.cause, SIZE_MAX).base;
+    }
+    return error == TIERS_IO       ? "a disk of this node cannot be read: input or output failed"
+           : error == TIERS_ACCESS ? "a disk of this node cannot be read: permission denied"
+                                   : NULL;
+}
+
 void respond_replica_error(struct request *request, int error, bool write)
 {
     struct loop *loop = request->loop;
@@ -295,6 +312,10 @@ void respond_replica_error(struct request *request, int error, bool write)
         break;
     case REPLICA_HISTORY_FAILED:
         respond_unavailable(req, loop, "history_failed", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_COLD_DISK:
+        respond_unavailable(req, loop, "storage", respond_disk_cause(req, loop, TIERS_IO),
+                            not_applied);
         break;
     case REPLICA_BUSY:
         respond_unavailable(req, loop, "busy", replica_strerror(error), not_applied);

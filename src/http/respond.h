@@ -34,4 +34,8 @@ void respond_replica_error(struct request *request, int error, bool write);
 /* Sends a body that lives as long as the request's pool; NULL if there is none (HEAD). */
 void respond_body(h2o_req_t *req, const char *body, size_t n, bool head);
 
+/* Why a read of the engine has failed with this TIERS_ code, if a disk is the cause. Else NULL. The text
+ * is in the request's pool. */
+const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error);
+
 #endif

@@ -7,6 +7,8 @@
  * reads and deletes, and refuses other writes. It also refuses them if no majority has room,
  * because nothing could be committed.
  *
+ * A cold disk that does not work makes a node unfit, too. But such a leader refuses no write.
+ *
  * Deletes make room, but need some first: in the log, and for pages of the warm tier. disk_room.h
  * keeps a reserve for them on every node. */
 #include "raft/fitness.h"
@@ -326,7 +328,9 @@ static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
         return false;
     }
     const struct command_member *row = state_member_find(replica->state, successor);
-    log_warning("this node cannot take writes and hands leadership over",
+    log_warning(fitness->cold_disk.state != REPLICA_COLD_WORKS
+                    ? "this node lacks its cold disk and hands leadership over"
+                    : "this node cannot take writes and hands leadership over",
                 LOG_TEXT("successor", row != NULL ? row->name : "?"));
     fitness->handed_over_ms = now_ms;
     return ++fitness->handovers == 1; /* Writes wait only for the first attempt */
@@ -378,11 +382,13 @@ void fitness_check(struct replica *replica)
         }
     }
     replica->fitness.disk_hangs = hangs;
+    status_cold_disk(&replica->status, &replica->fitness.cold_disk);
+    bool cold_works = replica->fitness.cold_disk.state == REPLICA_COLD_WORKS;
     driver_set_fitness(&replica->driver,
                        replica->fitness.room.is_short || tiers_no_space(replica->tiers)
                            ? DRIVER_SHORT_OF_SPACE
-                       : hangs ? DRIVER_DISK_HANGS
-                               : DRIVER_FIT);
+                       : hangs || !cold_works ? DRIVER_DISK_HANGS
+                                              : DRIVER_FIT);
     char refusal[REPLICA_REFUSAL_BYTES];
     refusal_find(replica, refusal);
     if (leader_hand_over(replica, replica_now_ms(replica))) {

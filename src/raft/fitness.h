@@ -14,6 +14,7 @@ struct fitness {
     _Atomic bool no_space_at_all;        /* Deletes are refused too */
     char refusal[REPLICA_REFUSAL_BYTES]; /* Why writes are refused */
     bool disk_hangs;
+    struct replica_cold_disk cold_disk;
     uint64_t looked_ms; /* When the disk was last checked; 0: never */
     struct disk_room room;
     raft_index flush_asked; /* See truncate_flush_ask */

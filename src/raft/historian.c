@@ -73,7 +73,8 @@ static void flush_limit(struct replica *replica)
     struct historian *historian = &replica->historian;
     uint64_t limit = history_needs(historian->history);
     uint64_t now = replica_now_ms(replica);
-    bool pressed = limit != UINT64_MAX && !tiers_apply_ready(replica->tiers);
+    bool pressed = limit != UINT64_MAX && (!tiers_apply_ready(replica->tiers) ||
+                                           replica->fitness.cold_disk.state == REPLICA_COLD_HANGS);
     if (limit != historian->limit) {
         historian->limited_ms = now;
         historian->limited_bytes = 0;
@@ -233,6 +234,15 @@ static void query_set(struct history_query *query, const struct replica_operatio
     query->bytes_max = wanted->bytes_max;
 }
 
+/* Whether the cold disk would keep a query waiting, or is the reason why it fails. */
+static bool is_out_of_reach(const struct replica *replica)
+{
+    struct history_status history;
+    history_status(replica->historian.history, &history);
+    return replica->fitness.cold_disk.state == REPLICA_COLD_HANGS ||
+           (replica->fitness.cold_disk.state != REPLICA_COLD_WORKS && history.failing);
+}
+
 void historian_take(struct replica *replica, struct replica_operation *operation)
 {
     struct tiers_position applied;
@@ -246,6 +256,10 @@ void historian_take(struct replica *replica, struct replica_operation *operation
         state_revision_is_lost(replica->state, operation->changes->after,
                                &operation->changes->oldest)) {
         queue_return(replica, operation, 0);
+        return;
+    }
+    if (replica->historian.history != NULL && is_out_of_reach(replica)) {
+        queue_return(replica, operation, REPLICA_COLD_DISK);
         return;
     }
     struct query *own = replica->historian.history != NULL ? calloc(1, sizeof(*own)) : NULL;

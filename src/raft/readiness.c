@@ -13,6 +13,8 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
     case REPLICA_OBSTACLE_REMOVED:
         return status->removed &&
                status->leader_id == 0; /* With a leader, the node was added again */
+    case REPLICA_OBSTACLE_COLD_DISK:
+        return status->cold_disk.state != REPLICA_COLD_WORKS;
     case REPLICA_OBSTACLE_TOO_FAR_BEHIND:
         return status->too_far_behind;
     case REPLICA_OBSTACLE_NO_LEADER:
@@ -54,4 +56,13 @@ const char *replica_obstacle_sentence(enum replica_obstacle obstacle)
     };
     assert(obstacle < REPLICA_OBSTACLES_N);
     return sentences[obstacle];
+}
+
+const char *replica_obstacle_cause(const struct replica_status *status,
+                                   enum replica_obstacle obstacle)
+{
+    const char *cause = obstacle == REPLICA_OBSTACLE_NO_SPACE    ? status->refusal
+                        : obstacle == REPLICA_OBSTACLE_COLD_DISK ? status->cold_disk.cause
+                                                                 : "";
+    return *cause != '\0' ? cause : replica_obstacle_sentence(obstacle);
 }

@@ -38,6 +38,7 @@
     X(REPLICA_NO_LEASE, -17, "there is no such lease")                                             \
     X(REPLICA_LEASE_EXISTS, -18, "there is a lease with this id")                                  \
     X(REPLICA_TOO_MANY_KEYS, -19, "the range has more than 65536 keys: divide it")                 \
+    X(REPLICA_COLD_DISK, -30, "the cold disk of this node does not work")                          \
     X(REPLICA_TOO_EARLY, -20,                                                                      \
       "a member of the cluster runs an older version, which does not know this request")
 
@@ -267,7 +268,13 @@ struct replica_member {
     bool too_far_behind;      /* Needs a state transfer. The leader and the node itself know this */
 };
 
-#define REPLICA_REFUSAL_BYTES 512
+#define REPLICA_REFUSAL_BYTES    512
+#define REPLICA_COLD_CAUSE_BYTES 256
+
+struct replica_cold_disk {
+    enum { REPLICA_COLD_WORKS, REPLICA_COLD_HANGS, REPLICA_COLD_FAILS, REPLICA_COLD_GONE } state;
+    char cause[REPLICA_COLD_CAUSE_BYTES]; /* One sentence; empty while it works */
+};
 
 /* The status that the Raft loop published last. A plain copy: using it needs no lock. */
 struct replica_status {
@@ -294,6 +301,7 @@ struct replica_status {
     bool raft_silent; /* The Raft loop has published nothing for longer than an election timeout */
     bool registered;  /* A voter or an observer whose row in the member table is up to date */
     bool empty;       /* In no cluster and without data: waits to join one */
+    struct replica_cold_disk cold_disk;
     char raft_address[256]; /* The address that peers use */
     char founder[256];      /* replica_options.founder */
     uint64_t run;           /* Random number of this start */
@@ -325,6 +333,7 @@ bool replica_is_leader(const struct replica *replica);
     X(REPLICA_OBSTACLE_DISK_HANGS, "disk_hangs", "the disk of data_dir does not complete writes")  \
     X(REPLICA_OBSTACLE_REMOVED, "removed",                                                         \
       "the cluster no longer has this node: it was removed or replaced")                           \
+    X(REPLICA_OBSTACLE_COLD_DISK, "cold_disk", "the disk of cold_dir hangs, fails or is gone")     \
     X(REPLICA_OBSTACLE_TOO_FAR_BEHIND, "too_far_behind",                                           \
       "the node is too far behind and needs the whole state from the leader")                      \
     X(REPLICA_OBSTACLE_NO_SPACE, "no_space", "a disk is short of space: writes are refused")       \
@@ -346,6 +355,9 @@ enum replica_obstacle {
 bool replica_is_held_up(const struct replica_status *status, enum replica_obstacle obstacle);
 const char *replica_obstacle_name(enum replica_obstacle obstacle);
 const char *replica_obstacle_sentence(enum replica_obstacle obstacle);
+/* The same with the details that the status has. Valid as long as the status. */
+const char *replica_obstacle_cause(const struct replica_status *status,
+                                   enum replica_obstacle obstacle);
 
 /* ---- Start and stop ---- */
 
@@ -451,6 +463,8 @@ void replica_stop(struct replica *replica);
  * index durably. replica_on_tiers_ready: the engine accepts writes again. */
 void replica_on_durable(struct replica *replica, uint64_t index);
 void replica_on_tiers_ready(struct replica *replica);
+/* Any thread. While its cold disk does not work, the node is not ready and lets others lead. */
+void replica_on_cold_disk(struct replica *replica, const struct replica_cold_disk *disk);
 
 /* Any thread. Whether on_changes is to be called. After replica_watch(true), send an operation of any
  * type: what is applied after that is reported. Nobody is told of what was applied before. */

@@ -140,6 +140,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->no_space = atomic_load(&replica->fitness.no_space);
     memcpy(status->refusal, replica->fitness.refusal, sizeof(status->refusal));
     status->disk_hangs = replica->fitness.disk_hangs;
+    status->cold_disk = replica->fitness.cold_disk;
     status->registered = own_member_is_registered(replica);
     const struct raft_configuration *configuration = &driver->raft.configuration;
     status->empty =
@@ -225,6 +226,20 @@ void replica_removed(struct replica *replica)
 {
     atomic_store(&replica->status.removed, true);
     replica_loop_wake(replica); /* The loop publishes the status again */
+}
+
+void replica_on_cold_disk(struct replica *replica, const struct replica_cold_disk *disk)
+{
+    pthread_mutex_lock(&replica->status.mutex);
+    replica->status.cold_disk = *disk;
+    pthread_mutex_unlock(&replica->status.mutex);
+}
+
+void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk)
+{
+    pthread_mutex_lock(&status->mutex);
+    *ret_disk = status->cold_disk;
+    pthread_mutex_unlock(&status->mutex);
 }
 
 uint64_t replica_status_version(const struct replica *replica)

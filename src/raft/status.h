@@ -17,6 +17,7 @@ struct status {
     pthread_mutex_t mutex;           /* Guards the members below */
     struct replica_status published;
     uint64_t published_ms;
+    struct replica_cold_disk cold_disk; /* See replica_on_cold_disk */
 };
 
 void status_open(struct status *status);
@@ -28,5 +29,7 @@ void status_publish(struct replica *replica);
 void status_refresh(struct replica *replica);
 /* Raft loop. The leader that this node follows; 0: none, or it has been silent for too long. */
 raft_id status_leader(const struct replica *replica);
+/* What replica_on_cold_disk was told last. */
+void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk);
 
 #endif

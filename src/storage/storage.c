@@ -3,12 +3,14 @@
 
 #include "base/log.h"
 #include "base/service.h"
+#include "storage/cold_watch.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 
 #define ERROR_TEXT_BYTES 512
 
-/* ---- Events, on the mover thread ---- */
+/* ---- Events, on other threads ---- */
 
 static void on_failed(void *context, int error, const char *detail)
 {
@@ -48,7 +50,46 @@ static void on_ready(void *context)
     pthread_mutex_unlock(&storage->mutex);
 }
 
+static void on_cold_disk(void *context, const struct replica_cold_disk *disk)
+{
+    struct storage *storage = context;
+    pthread_mutex_lock(&storage->mutex);
+    storage->cold_disk = *disk;
+    if (storage->replica != NULL) {
+        replica_on_cold_disk(storage->replica, disk);
+    }
+    pthread_mutex_unlock(&storage->mutex);
+}
+
 /* ---- Main thread ---- */
+
+static bool shares_disk(const struct storage_place *place)
+{
+    struct stat warm, cold;
+    return stat(place->warm_path, &warm) == 0 && stat(place->cold_path, &cold) == 0 &&
+           warm.st_dev == cold.st_dev;
+}
+
+/* The disk of the log gets no writes from the watch: the replica judges it by its own. */
+static int cold_watch_open(struct storage *storage, const struct config *config,
+                           const struct storage_place *place, char *error_text,
+                           size_t error_text_size)
+{
+    const struct cold_watch_options options = {.tiers = storage->tiers,
+                                               .directory = place->cold_path,
+                                               .timeout_ms = config->cold_disk_timeout,
+                                               .writes = !shares_disk(place),
+                                               .changed = on_cold_disk,
+                                               .context = storage};
+    storage->cold_disk = (struct replica_cold_disk){.state = REPLICA_COLD_WORKS};
+    storage->cold_watch = cold_watch_start(&options);
+    if (storage->cold_watch == NULL) {
+        snprintf(error_text, error_text_size,
+                 "the threads that watch the cold disk cannot be started");
+        return -1;
+    }
+    return 0;
+}
 
 int storage_open(struct storage *storage, const struct config *config,
                  const struct storage_place *place, char *error_text, size_t error_text_size)
@@ -82,13 +123,18 @@ int storage_open(struct storage *storage, const struct config *config,
     options.on_durable = on_durable;
     options.on_ready = on_ready;
     options.on_failed = on_failed;
-    return tiers_open(&options, &storage->tiers, error_text, error_text_size) == 0 ? 0 : -1;
+    return tiers_open(&options, &storage->tiers, error_text, error_text_size) == 0
+               ? cold_watch_open(storage, config, place, error_text, error_text_size)
+               : -1;
 }
 
 void storage_lead_to(struct storage *storage, struct replica *replica)
 {
     pthread_mutex_lock(&storage->mutex);
     storage->replica = replica;
+    if (replica != NULL) {
+        replica_on_cold_disk(replica, &storage->cold_disk);
+    }
     pthread_mutex_unlock(&storage->mutex);
     if (replica == NULL) {
         return;
@@ -98,4 +144,22 @@ void storage_lead_to(struct storage *storage, struct replica *replica)
     tiers_position_durable(storage->tiers, &durable);
     replica_on_durable(replica, durable.index);
     replica_on_tiers_ready(replica);
+}
+
+void storage_closing(struct storage *storage, uint64_t after_ms)
+{
+    if (storage->cold_watch != NULL) {
+        cold_watch_give_up(storage->cold_watch, after_ms);
+    }
+}
+
+int storage_close(struct storage *storage)
+{
+    if (storage->cold_watch != NULL) {
+        cold_watch_stop(storage->cold_watch);
+    }
+    int error = storage->tiers != NULL ? tiers_close(storage->tiers) : 0;
+    storage->cold_watch = NULL;
+    storage->tiers = NULL;
+    return error;
 }

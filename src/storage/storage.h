@@ -11,17 +11,21 @@
 
 /* Values that do not come from the settings alone. */
 struct storage_place {
-    const char *warm_path, *cold_path;
+    const char *warm_path, *cold_path; /* Valid until storage_close */
     uint64_t hot_bytes, dirty_bytes_max;
 };
 
+struct cold_watch;
+
 struct storage {
     struct tiers *tiers; /* NULL: not open */
+    struct cold_watch *cold_watch;
 
     /* The engine calls back on the mover thread, even before the replica exists and after it has
      * gone. */
     pthread_mutex_t mutex;
     struct replica *replica; /* NULL: there is no replica to tell */
+    struct replica_cold_disk cold_disk;
 };
 
 /* Main thread. 0, or -1: error_text says why. A later failure of the engine ends the process. */
@@ -30,5 +34,10 @@ int storage_open(struct storage *storage, const struct config *config,
 /* From now on the replica learns what is durable, and when the engine accepts writes. This includes
  * events that it has missed. NULL: nobody is told. Call it with NULL before the replica stops. */
 void storage_lead_to(struct storage *storage, struct replica *replica);
+/* Call it before the node closes its parts. They wait for the cold disk: if that hangs after `after_ms`,
+ * the process ends. */
+void storage_closing(struct storage *storage, uint64_t after_ms);
+/* Closes the engine if it is open. Returns the result of tiers_close. */
+int storage_close(struct storage *storage);
 
 #endif

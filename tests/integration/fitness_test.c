@@ -2,6 +2,7 @@
  *
  * Needs the rights to mount a small file system of the test's own. */
 #include "lib/cluster.h"
+#include "lib/frozen_disk.h"
 #include "lib/hosts.h"
 #include "lib/http.h"
 #include "lib/port.h"
@@ -12,18 +13,15 @@
 #include "lib/whole_file.h"
 
 #include <fcntl.h>
-#include <linux/fs.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define NODES    3
@@ -35,55 +33,6 @@ static struct cluster *cluster;
 static bool apart; /* What is mounted here is seen by nobody else, and gone with the test */
 static bool mounted;
 static char ballast[1024]; /* A file on that disk */
-
-/* ---- A disk that hangs ---- */
-
-/* Whatever becomes of the test, its disk goes on: a process that waits for one cannot even be
- * killed. So a process of its own freezes the disk, and thaws it when the pipe closes. */
-static int freezer = -1;
-static pid_t freezer_pid;
-
-static void freezer_run(const char *folder, int asked, int done)
-{
-    int disk = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    char byte = ioctl(disk, FIFREEZE, 0) == 0;
-
-    (void)!write(done, &byte, 1);
-    (void)!read(asked, &byte, 1);
-    ioctl(disk, FITHAW, 0);
-    _exit(0);
-}
-
-static void disk_freeze(const char *folder)
-{
-    int ask[2], done[2];
-    char frozen = 0;
-
-    assert_int_equal(pipe2(ask, O_CLOEXEC), 0);
-    assert_int_equal(pipe2(done, O_CLOEXEC), 0);
-    freezer_pid = fork();
-    assert_true(freezer_pid >= 0);
-    if (freezer_pid == 0) {
-        close(ask[1]);
-        freezer_run(folder, ask[0], done[1]);
-    }
-    close(ask[0]);
-    close(done[1]);
-    freezer = ask[1];
-    assert_int_equal(read(done[0], &frozen, 1), 1);
-    close(done[0]);
-    assert_int_equal(frozen, 1);
-}
-
-static void disk_thaw(void)
-{
-    if (freezer < 0) {
-        return;
-    }
-    close(freezer);
-    freezer = -1;
-    assert_int_equal(waitpid(freezer_pid, NULL, 0), freezer_pid);
-}
 
 /* ---- Helpers ---- */
 

@@ -60,8 +60,10 @@ void answer_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow)
 
 void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error)
 {
+    const char *cause = respond_disk_cause(req, loop, error);
+
     metrics_add(METRIC_REFUSED_BUSY, error == TIERS_BUSY);
-    answer_text(req, loop, 500, tiers_strerror(error));
+    answer_text(req, loop, 500, cause != NULL ? cause : tiers_strerror(error));
 }
 
 /* Clients of Consul follow no redirects. While an old member leads, nobody can ask it for them. */

@@ -79,6 +79,8 @@ enum etcd_error etcd_call_error_of_replica(int status)
         return ETCD_STOPPED;
     case REPLICA_NO_HISTORY:
         return ETCD_COMPACTED;
+    case REPLICA_COLD_DISK:
+        return ETCD_COLD_DISK;
     case REPLICA_NO_LEASE:
         return ETCD_LEASE_NOT_FOUND;
     case REPLICA_LEASE_EXISTS:
@@ -95,7 +97,18 @@ enum etcd_error etcd_call_error_of_replica(int status)
 
 enum etcd_error etcd_call_error_of_tiers(int status)
 {
-    return status == TIERS_BUSY || status == TIERS_NO_MEMORY ? ETCD_BUSY : ETCD_UNAVAILABLE;
+    switch (status) {
+    case TIERS_BUSY:
+    case TIERS_NO_MEMORY:
+        return ETCD_BUSY;
+    case TIERS_IO:
+    case TIERS_ACCESS:
+        return ETCD_COLD_DISK;
+    case TIERS_CORRUPT:
+        return ETCD_DAMAGED;
+    default:
+        return ETCD_UNAVAILABLE;
+    }
 }
 
 uint64_t etcd_call_applied(const struct call *call)

@@ -69,6 +69,8 @@
       "permissions of a role")                                                                     \
     X(ETCD_NO_LEADER, 14, "etcdserver: no leader")                                                 \
     X(ETCD_TIMEOUT, 14, "etcdserver: request timed out")                                           \
+    X(ETCD_COLD_DISK, 14, "etcdserver: the cold disk of this member does not work")                \
+    X(ETCD_DAMAGED, 14, "etcdserver: the stored value is damaged on this member")                  \
     X(ETCD_STOPPED, 14, "etcdserver: server stopped")                                              \
     X(ETCD_UNAVAILABLE, 14, "etcdserver: not capable")
 

@@ -311,6 +311,12 @@ void value_answer_compacted(h2o_req_t *req, struct loop *loop, uint64_t oldest, 
 
 void value_answer_error(h2o_req_t *req, struct loop *loop, int status)
 {
+    const char *cause = respond_disk_cause(req, loop, status);
+
+    if (cause != NULL) {
+        respond_unavailable(req, loop, "storage", cause, OUTCOME_NOT_APPLIED);
+        return;
+    }
     switch (status) {
     case TIERS_NOT_FOUND:
         respond_error(req, loop, 404, "not_found", "no such key", OUTCOME_NOT_APPLIED);

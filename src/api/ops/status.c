@@ -259,10 +259,9 @@ void readyz_endpoint(h2o_req_t *req, struct loop *loop)
     replica_status(loop->server->options.replica, &status);
     for (enum replica_obstacle obstacle = 0; obstacle < REPLICA_OBSTACLES_N; obstacle++) {
         if (replica_is_held_up(&status, obstacle) && (excluded >> obstacle & 1) == 0) {
-            bool explained = obstacle == REPLICA_OBSTACLE_NO_SPACE && status.refusal[0] != '\0';
             char message[sizeof(status.refusal) + 32];
             snprintf(message, sizeof(message), "%s: %s", replica_obstacle_name(obstacle),
-                     explained ? status.refusal : replica_obstacle_sentence(obstacle));
+                     replica_obstacle_cause(&status, obstacle));
             respond_unavailable(req, loop, "not_ready", message, OUTCOME_NONE);
             return;
         }

@@ -89,7 +89,7 @@ enum driver_fitness {
     DRIVER_FITNESS_UNKNOWN,
     DRIVER_FIT,
     DRIVER_SHORT_OF_SPACE,
-    DRIVER_DISK_HANGS,
+    DRIVER_DISK_HANGS, /* Or the cold disk does not work */
     DRIVER_FITNESS_N
 };
 

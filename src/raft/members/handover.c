@@ -51,7 +51,8 @@ static int handover_begin(struct replica *replica, struct change *change, const 
     }
     if (target != 0 && driver_peer_fitness(driver, target) > DRIVER_FIT &&
         driver->fitness == DRIVER_FIT) {
-        change_explain(change, "%s cannot take writes: its disk is short of space, or hangs", name);
+        change_explain(change, "%s cannot take writes: a disk is short of space, hangs or fails",
+                       name);
         return REPLICA_CONFLICT;
     }
     /* A voter that has failed to take over is tried again only if there is no other. */

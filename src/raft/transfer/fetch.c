@@ -291,7 +291,8 @@ void transfer_fetch(struct replica *replica)
     raft_id leader = 0;
     raft_leader(&replica->driver.raft, &leader, &address);
     if (fetching->fetch != NULL || fetching->done || leader == 0 || address == NULL ||
-        replica->options.state_begin == NULL || replica_now_ms(replica) < fetching->after_ms) {
+        replica->options.state_begin == NULL || replica_now_ms(replica) < fetching->after_ms ||
+        replica->fitness.cold_disk.state != REPLICA_COLD_WORKS) {
         return;
     }
     struct transfer_fetch *fetch = fetch_new(replica, leader, address);

@@ -1,0 +1,213 @@
+/* See cold_watch.h. One thread checks the disk, and may hang with it. A second one, the judge, never
+ * touches the disk.
+ *
+ * The judge counts its looks, not the time: after a pause of the process, the clock would show a wait
+ * that never was. A disk that completes other work is only busy, and gets twice the time. Reads do not
+ * excuse it while writes of clients wait for it: a frozen file system still answers reads. */
+#include "storage/cold_watch.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/service.h"
+#include "tiers/cold_disk.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LOOKS_PER_TIMEOUT  16
+#define CHECKS_PER_TIMEOUT 8
+#define CHECK_MS_MAX       1000
+#define BUSY_TIMEOUTS      2
+/* Checks in a row after which the disk counts as failing, and as working again. */
+#define FAILED_CHECKS_MIN 2
+#define PASSED_CHECKS_MIN 3
+
+#define SUBJECT "the cold disk "
+
+struct cold_watch {
+    struct cold_watch_options options;
+    pthread_t checker, judge;
+
+    pthread_mutex_t mutex; /* For the following */
+    pthread_cond_t changed;
+    bool checker_stops, judge_stops;
+    bool checking;
+    unsigned looks,
+        idle_looks;          /* During this check: all, and those since the disk's last progress */
+    unsigned failed, passed; /* Checks in a row */
+    int error;               /* Of the last check that failed */
+    char error_text[REPLICA_COLD_CAUSE_BYTES - sizeof(SUBJECT)];
+    uint64_t give_up_ms; /* 0: never */
+
+    /* Only for the judge */
+    uint64_t reads, writes;
+    struct replica_cold_disk disk;
+};
+
+/* The mutex is held. */
+static void pause_unless(struct cold_watch *watch, const bool *stops, uint64_t ms)
+{
+    const struct timespec until = clock_deadline(ms);
+    while (!*stops && pthread_cond_timedwait(&watch->changed, &watch->mutex, &until) == 0) {
+    }
+}
+
+/* The last check comes after the request to stop. So a disk that has just begun to hang is noticed
+ * before the engine closes. */
+static void *checker_run(void *argument)
+{
+    struct cold_watch *watch = argument;
+    const struct cold_watch_options *options = &watch->options;
+    const uint64_t every_ms = options->timeout_ms / CHECKS_PER_TIMEOUT;
+    char text[sizeof(watch->error_text)];
+    pthread_setname_np(pthread_self(), "cold check");
+    pthread_mutex_lock(&watch->mutex);
+    for (bool last = false; !last;) {
+        pause_unless(watch, &watch->checker_stops,
+                     every_ms < CHECK_MS_MAX ? every_ms : CHECK_MS_MAX);
+        last = watch->checker_stops;
+        watch->checking = true;
+        pthread_mutex_unlock(&watch->mutex);
+        int error = tiers_cold_check(options->tiers, options->writes, text, sizeof(text));
+        pthread_mutex_lock(&watch->mutex);
+        watch->checking = false;
+        watch->looks = watch->idle_looks = 0;
+        watch->failed = error != 0 ? watch->failed + 1 : 0;
+        watch->passed = error == 0 ? watch->passed + 1 : 0;
+        if (error != 0) {
+            watch->error = error;
+            memcpy(watch->error_text, text, sizeof(text));
+        }
+    }
+    pthread_mutex_unlock(&watch->mutex);
+    return NULL;
+}
+
+/* ---- The judge ---- */
+
+static bool has_progressed(struct cold_watch *watch)
+{
+    const uint64_t reads = watch->reads, writes = watch->writes;
+    tiers_cold_progress(watch->options.tiers, &watch->reads, &watch->writes);
+    return watch->writes != writes ||
+           (watch->reads != reads && tiers_apply_ready(watch->options.tiers));
+}
+
+/* The mutex is held. Leaves `disk` as it is while the checks are undecided. True: it hangs now. */
+static bool look(struct cold_watch *watch, bool progressed, struct replica_cold_disk *disk)
+{
+    watch->looks += watch->checking;
+    watch->idle_looks = progressed ? 0 : watch->idle_looks + watch->checking;
+    bool hangs =
+        watch->idle_looks > LOOKS_PER_TIMEOUT || watch->looks > BUSY_TIMEOUTS * LOOKS_PER_TIMEOUT;
+    if (hangs) {
+        watch->failed = watch->passed = 0;
+        disk->state = REPLICA_COLD_HANGS;
+        snprintf(disk->cause, sizeof(disk->cause),
+                 SUBJECT "hangs: no answer within cold_disk_timeout (%" PRIu64 " ms) from %s",
+                 watch->options.timeout_ms, watch->options.directory);
+    } else if (watch->failed >= FAILED_CHECKS_MIN) {
+        disk->state = watch->error == TIERS_NOT_FOUND ? REPLICA_COLD_GONE : REPLICA_COLD_FAILS;
+        snprintf(disk->cause, sizeof(disk->cause), SUBJECT "%s", watch->error_text);
+    } else if (watch->passed >= PASSED_CHECKS_MIN) {
+        *disk = (struct replica_cold_disk){.state = REPLICA_COLD_WORKS};
+    }
+    return hangs;
+}
+
+/* A disk that fails is not suspended: it holds nobody up, and further tries show when it is back. */
+static void tell(struct cold_watch *watch, const struct replica_cold_disk *disk)
+{
+    if (disk->state == watch->disk.state && strcmp(disk->cause, watch->disk.cause) == 0) {
+        return;
+    }
+    if (disk->state == REPLICA_COLD_WORKS) {
+        log_info("the cold disk works again", LOG_TEXT("directory", watch->options.directory));
+    } else if (disk->state != watch->disk.state) {
+        log_error("the cold disk does not work: this node is not ready",
+                  LOG_TEXT("cause", disk->cause));
+    }
+    watch->disk = *disk;
+    tiers_cold_suspend(watch->options.tiers,
+                       disk->state == REPLICA_COLD_HANGS || disk->state == REPLICA_COLD_GONE);
+    watch->options.changed(watch->options.context, disk);
+}
+
+static void *judge_run(void *argument)
+{
+    struct cold_watch *watch = argument;
+    pthread_setname_np(pthread_self(), "cold judge");
+    for (bool stops = false; !stops;) {
+        struct replica_cold_disk disk = watch->disk;
+        bool progressed = has_progressed(watch);
+        pthread_mutex_lock(&watch->mutex);
+        bool gives_up = look(watch, progressed, &disk) && watch->give_up_ms != 0 &&
+                        clock_now_ms() >= watch->give_up_ms;
+        pthread_mutex_unlock(&watch->mutex);
+        tell(watch, &disk);
+        if (gives_up) { /* The log has all that the engine has not flushed */
+            service_fail("stop", disk.cause);
+        }
+        pthread_mutex_lock(&watch->mutex);
+        pause_unless(watch, &watch->judge_stops, watch->options.timeout_ms / LOOKS_PER_TIMEOUT);
+        stops = watch->judge_stops;
+        pthread_mutex_unlock(&watch->mutex);
+    }
+    return NULL;
+}
+
+/* ---- Main thread ---- */
+
+static void thread_stop(struct cold_watch *watch, pthread_t thread, bool *stops)
+{
+    pthread_mutex_lock(&watch->mutex);
+    *stops = true;
+    pthread_cond_broadcast(&watch->changed);
+    pthread_mutex_unlock(&watch->mutex);
+    pthread_join(thread, NULL);
+}
+
+static void watch_free(struct cold_watch *watch)
+{
+    pthread_cond_destroy(&watch->changed);
+    pthread_mutex_destroy(&watch->mutex);
+    free(watch);
+}
+
+struct cold_watch *cold_watch_start(const struct cold_watch_options *options)
+{
+    struct cold_watch *watch = calloc(1, sizeof(*watch));
+    if (watch == NULL) {
+        return NULL;
+    }
+    watch->options = *options;
+    pthread_mutex_init(&watch->mutex, NULL);
+    clock_condition_init(&watch->changed);
+    tiers_cold_watch(options->tiers);
+    if (pthread_create(&watch->judge, NULL, judge_run, watch) != 0) {
+        watch_free(watch);
+        return NULL;
+    }
+    if (pthread_create(&watch->checker, NULL, checker_run, watch) != 0) {
+        thread_stop(watch, watch->judge, &watch->judge_stops);
+        watch_free(watch);
+        return NULL;
+    }
+    return watch;
+}
+
+void cold_watch_give_up(struct cold_watch *watch, uint64_t after_ms)
+{
+    pthread_mutex_lock(&watch->mutex);
+    watch->give_up_ms = clock_now_ms() + after_ms;
+    pthread_mutex_unlock(&watch->mutex);
+}
+
+void cold_watch_stop(struct cold_watch *watch)
+{
+    thread_stop(watch, watch->checker, &watch->checker_stops);
+    thread_stop(watch, watch->judge, &watch->judge_stops);
+    watch_free(watch);
+}

@@ -1,0 +1,217 @@
+/* Nodes whose cold disk hangs, fails or is gone.
+ *
+ * Most cases need the rights to mount a small file system of the test's own. */
+#include "lib/cluster.h"
+#include "lib/frozen_disk.h"
+#include "lib/hosts.h"
+#include "lib/http.h"
+#include "lib/process.h"
+#include "lib/random.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+
+#include <fcntl.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+
+#define DISK_BYTES  (256u << 20)
+#define VALUE_BYTES 100000
+#define METRIC      "tierkv_not_ready{reason=\"cold_disk\"}"
+/* Of ext4: the file system fails every operation from now on. */
+#define SHUT_DOWN     _IOR('X', 125, uint32_t)
+#define SHUT_DOWN_NOW 2
+
+static const char *const flags[] = {
+    "--cold-disk-timeout=500ms", "--disk-free-bytes-min=0", "--hot-bytes=1MiB",
+    "--warm-bytes=1MiB",         "--log-cache-bytes=1MiB",  "--flush-interval=50ms",
+    "--drain-timeout=100ms",     "--request-timeout=60s",   NULL};
+
+static struct cluster *cluster;
+static bool apart; /* What is mounted here is seen by nobody else, and gone with the test */
+static bool mounted;
+static char cold[1024]; /* The cold-dir of node 0 */
+
+/* ---- Helpers ---- */
+
+/* With `own_disk`, skips the test where mounting is not permitted. */
+static void nodes_start(size_t n, bool own_disk)
+{
+    char text[sizeof(cold) + 16];
+
+    cluster = cluster_new(n, flags);
+    snprintf(cold, sizeof(cold), "%s.cold", cluster_directory(cluster, 0));
+    snprintf(text, sizeof(text), "%s.image", cold);
+    assert_int_equal(mkdir(cold, 0700), 0);
+    mounted = own_disk && apart && hosts_mount_small(cold, text, DISK_BYTES);
+    if (own_disk && !mounted) {
+        cluster_stop(cluster);
+        skip();
+    }
+    snprintf(text, sizeof(text), "--cold-dir=%s", cold);
+    cluster_node_flag(cluster, 0, text);
+    for (size_t node = 0; node < n; node++) {
+        cluster_node_run(cluster, node);
+    }
+}
+
+static void disk_unmount(void)
+{
+    if (mounted) {
+        hosts_unmount(cold);
+    }
+    mounted = false;
+}
+
+/* On a busy machine the disk may seem to hang at a stop, since the timeout is so short. */
+static void nodes_stop(void)
+{
+    cluster_node_kill(cluster, 0);
+    disk_unmount();
+    cluster_stop(cluster);
+}
+
+static int teardown(void **state)
+{
+    disk_thaw();
+    disk_unmount();
+    return cluster_teardown(state);
+}
+
+static bool says(const char *path, long status, const char *text)
+{
+    return http_says(cluster_address(cluster, 0), path, status, text);
+}
+
+static long transfer_to_first(void)
+{
+    return http_status(
+        (struct http_request){.method = "POST",
+                              .address = cluster_address(cluster, cluster_wait_leader(cluster)),
+                              .path = "/transfer",
+                              .body = "{\"id\":\"n0\"}"});
+}
+
+/* Values that cannot be compressed, for the keys PREFIX0 and so on. */
+static void values_put(const char *prefix, unsigned n)
+{
+    static char value[VALUE_BYTES];
+    struct random random = random_new();
+    char path[32];
+
+    for (unsigned i = 0; i < n; i++) {
+        random_fill(&random, value, sizeof(value));
+        snprintf(path, sizeof(path), "/key/%s%u", prefix, i);
+        assert_int_equal(http_status((struct http_request){.method = "PUT",
+                                                           .address = cluster_address(cluster, 0),
+                                                           .path = path,
+                                                           .body = value,
+                                                           .body_len = sizeof(value)}),
+                         200);
+    }
+}
+
+/* ---- Tests ---- */
+
+static void an_idle_leader_whose_cold_disk_hangs_hands_over_until_it_is_back(void **state)
+{
+    nodes_start(3, true);
+    WAIT_UNTIL(cluster_wait_leader(cluster) == 0 || transfer_to_first() == 200);
+    values_put("a", 1);
+    disk_freeze(cold);
+    WAIT_UNTIL(says("/readyz", 503, "cold_disk: the cold disk hangs"));
+    WAIT_UNTIL(http_metric(cluster_address(cluster, 0), METRIC) == 1);
+    cluster_wait_logged(cluster, 0, "the cold disk hangs", 1);
+    WAIT_UNTIL(cluster_wait_leader(cluster) != 0);
+    WAIT_UNTIL(transfer_to_first() == 409);
+    WAIT_UNTIL(says("/history/a0?level=stale", 503, "the cold disk hangs"));
+    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/status"), 200);
+    disk_thaw();
+    cluster_node_wait_ready(cluster, 0);
+    WAIT_UNTIL(cluster_wait_leader(cluster) == 0 || transfer_to_first() == 200);
+    nodes_stop();
+}
+
+static void a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told(void **state)
+{
+    nodes_start(1, true);
+    disk_freeze(cold);
+    values_put("a", 80); /* Far more than the engine and the log keep in memory */
+    WAIT_UNTIL(says("/readyz", 503, "the cold disk hangs"));
+    cluster_node_signal(cluster, 0, SIGTERM);
+    cluster_wait_logged(cluster, 0, "part=stop", 1);
+    disk_thaw(); /* The kernel keeps a process until its last thread has come back */
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), EXIT_FAILURE);
+    cluster_node_run(cluster, 0);
+    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/key/a79"), 200);
+    nodes_stop();
+}
+
+static void a_lone_node_whose_cold_disk_fails_names_it_in_every_api(void **state)
+{
+    const uint32_t how = SHUT_DOWN_NOW;
+    struct http_answer answer;
+
+    nodes_start(1, true);
+    values_put("a", 30);
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.cold_keys") >= 15);
+    int fd = open(cold, O_RDONLY | O_CLOEXEC);
+    assert_int_equal(ioctl(fd, SHUT_DOWN, &how), 0);
+    close(fd);
+    values_put("b", 20); /* The mover meets the failure, too */
+    WAIT_UNTIL(says("/readyz", 503, "cold_disk: the cold disk fails"));
+    WAIT_UNTIL(says("/key?prefix=a", 503, "the cold disk fails"));
+    WAIT_UNTIL(says("/v1/kv/a?recurse", 500, "the cold disk fails"));
+    http_run(&(struct http_request){.method = "POST",
+                                    .address = cluster_address(cluster, 0),
+                                    .path = "/v3/kv/range",
+                                    .body = "{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}"},
+             &answer);
+    assert_non_null(strstr(answer.body, "cold disk"));
+    http_free(&answer);
+    struct process_result result = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "1s", "-e",
+                                                    cluster_address(cluster, 0), "export", NULL);
+    assert_null(strstr(result.errors, "no leader"));
+    /* A busy machine may not answer within that second. */
+    assert_true(strstr(result.errors, "the cold disk ") != NULL ||
+                strstr(result.errors, "answered") == NULL);
+    process_result_free(&result);
+    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/key/b19"), 200);
+    nodes_stop();
+}
+
+static void a_node_is_not_ready_while_its_cold_directory_is_gone(void **state)
+{
+    char away[sizeof(cold) + 8];
+
+    nodes_start(1, false);
+    snprintf(away, sizeof(away), "%s.away", cold);
+    assert_int_equal(rename(cold, away), 0);
+    WAIT_UNTIL(says("/readyz", 503, "cold_disk: the cold disk is gone"));
+    assert_int_equal(rename(away, cold), 0);
+    cluster_node_wait_ready(cluster, 0);
+    cluster_wait_logged(cluster, 0, "the cold disk works again", 1);
+    nodes_stop();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(an_idle_leader_whose_cold_disk_hangs_hands_over_until_it_is_back,
+                                  teardown),
+        cmocka_unit_test_teardown(
+            a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told, teardown),
+        cmocka_unit_test_teardown(a_lone_node_whose_cold_disk_fails_names_it_in_every_api,
+                                  teardown),
+        cmocka_unit_test_teardown(a_node_is_not_ready_while_its_cold_directory_is_gone, teardown),
+    };
+    apart = unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
+    if (!apart) {
+        perror("skipping what needs disks of our own: no mount namespace is to be had");
+    }
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
