@@ -3,6 +3,7 @@
 
 #include "access_trace/format.h"
 #include "base/clock.h"
+#include "base/disk.h"
 #include "base/file_thread.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -274,7 +275,7 @@ static const char *room_check(const struct access_file *file)
 {
     struct statvfs disk;
     const bool is_short = file->is_spared && fstatvfs(file->fd, &disk) == 0 &&
-                          (uint64_t)disk.f_bavail * disk.f_frsize < file->spare_bytes;
+                          disk_free_bytes(&disk) < file->spare_bytes;
     return is_short ? "the disk is nearly full, and the node needs the rest" : NULL;
 }
 

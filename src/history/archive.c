@@ -1,6 +1,7 @@
 /* See archive.h. search.c reads. */
 #include "history/archive.h"
 
+#include "base/disk.h"
 #include "command/compression.h"
 #include "history/derive.h"
 #include "log/files.h"
@@ -260,7 +261,7 @@ static bool disk_is_short(const struct archive *archive)
         return false;
     }
     uint64_t part = (uint64_t)fs.f_blocks * fs.f_frsize / 16;
-    return (uint64_t)fs.f_bavail * fs.f_frsize < least + (part < least ? part : least);
+    return disk_free_bytes(&fs) < least + (part < least ? part : least);
 }
 
 int archive_trim(struct archive *archive, uint64_t now_ms)

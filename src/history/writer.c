@@ -3,6 +3,7 @@
  * page cache. The directory goes through it. */
 #include "history/writer.h"
 
+#include "base/disk.h"
 #include "command/compression.h"
 #include "command/outcome.h"
 #include "history/filter.h"
@@ -247,12 +248,9 @@ static int file_open(struct writer *writer, uint64_t number, int flags)
         return -errno;
     }
     writer->volume = (struct volume){.number = number, .fd = fd, .unsaved = writer->buffer};
-    writer->direct_fd = openat(writer->folder, name, O_WRONLY | O_DIRECT | O_CLOEXEC);
+    writer->direct_fd = disk_open_direct(writer->folder, name, O_WRONLY, BLOCK_BYTES);
     if (writer->direct_fd < 0) {
-        writer->direct_fd = openat(writer->folder, name, O_WRONLY | O_CLOEXEC);
-    }
-    if (writer->direct_fd < 0) {
-        return -errno;
+        return writer->direct_fd;
     }
     return flags == 0 || fsync(writer->folder) == 0 ? 0 : -errno;
 }

@@ -5,6 +5,7 @@
  * write, and no later one can hide it. */
 #include "log/disk.h"
 
+#include "base/disk.h"
 #include "log/files.h"
 #include "log/worker.h"
 #include "log/writer.h"
@@ -83,19 +84,9 @@ static int write_zeros(int fd, uint64_t bytes)
     return error;
 }
 
-/* Opens for writes past the page cache, or through it where the file system refuses that. */
-static int open_direct(const struct log_disk *disk, const char *name, int flags)
-{
-    int fd = openat(disk->folder, name, flags | O_DIRECT | O_CLOEXEC, 0600);
-    if (fd < 0 && errno == EINVAL) {
-        fd = openat(disk->folder, name, flags | O_CLOEXEC, 0600);
-    }
-    return fd < 0 ? -errno : fd;
-}
-
 static int segment_make(const struct log_disk *disk, const char *name, uint64_t bytes)
 {
-    int fd = open_direct(disk, name, O_WRONLY | O_CREAT | O_TRUNC);
+    int fd = disk_open_direct(disk->folder, name, O_WRONLY | O_CREAT | O_TRUNC, LOG_BLOCK_BYTES);
     if (fd < 0) {
         return fd;
     }
@@ -293,7 +284,7 @@ int log_disk_write(struct log_disk *disk, uint64_t segment, uint64_t offset, con
         char name[NAME_BYTES];
         close_if_open(&disk->write_fd);
         segment_name(segment, name);
-        int fd = open_direct(disk, name, O_WRONLY | O_DSYNC);
+        int fd = disk_open_direct(disk->folder, name, O_WRONLY | O_DSYNC, LOG_BLOCK_BYTES);
         if (fd < 0) {
             return fd;
         }

@@ -1,6 +1,7 @@
 /* See reader.h. Reads past the page cache where that is possible: the log is read once. */
 #include "log/reader.h"
 
+#include "base/disk.h"
 #include "log/files.h"
 #include "log/private.h"
 
@@ -62,12 +63,9 @@ static int segment_open(struct log_reader *reader, uint64_t segment)
     char name[32];
     segment_close(reader);
     snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)segment);
-    reader->fd = openat(reader->folder, name, O_RDONLY | O_DIRECT | O_CLOEXEC);
-    if (reader->fd < 0 && errno == EINVAL) {
-        reader->fd = openat(reader->folder, name, O_RDONLY | O_CLOEXEC);
-    }
+    reader->fd = disk_open_direct(reader->folder, name, O_RDONLY, LOG_BLOCK_BYTES);
     reader->segment = segment;
-    return reader->fd >= 0 ? 0 : errno == ENOENT ? -EBADMSG : -errno;
+    return reader->fd >= 0 ? 0 : reader->fd == -ENOENT ? -EBADMSG : reader->fd;
 }
 
 static int blocks_reserve(struct log_reader *reader, size_t bytes)

@@ -15,6 +15,7 @@
 
 #include "raft/replica_private.h"
 
+#include "base/disk.h"
 #include "base/log.h"
 #include "command/codec.h"
 
@@ -117,11 +118,12 @@ static void disk_look(struct replica *replica, uint64_t every_ms)
     struct disk_room_look look = {.now_ms = now_ms + 1};
     struct statvfs fs;
     if (statvfs(replica->options.directory, &fs) != 0) {
-        look.free_bytes = UINT64_MAX / 4; /* If the disk does not tell, it does not count as full */
+        look.free_bytes =
+            DISK_BYTES_UNKNOWN; /* If the disk does not tell, it does not count as full */
     } else if ((fs.f_files == 0 || fs.f_favail >= FILES_FREE_MIN) &&
                backend_trouble(&replica->backend, now_ms) == 0) {
         /* Each segment is a file, and must fit into the quota. */
-        look.free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+        look.free_bytes = disk_free_bytes(&fs);
     }
     look.reusable_bytes = tiers_reusable_bytes(replica->tiers, TIERS_TIER_WARM);
     look.unflushed_bytes = unflushed_bytes(replica);
@@ -190,7 +192,7 @@ bool fitness_takes_state(const struct replica *replica)
 {
     struct statvfs fs;
     return statvfs(replica->options.directory, &fs) != 0 ||
-           (uint64_t)fs.f_bavail * fs.f_frsize >= STATE_LEAVES_BYTES;
+           disk_free_bytes(&fs) >= STATE_LEAVES_BYTES;
 }
 
 bool fitness_refuses(const struct replica *replica, bool deletes)

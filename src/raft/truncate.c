@@ -6,6 +6,8 @@
 
 #include "raft/replica_private.h"
 
+#include "base/disk.h"
+
 #include <endian.h>
 #include <stdio.h>
 #include <string.h>
@@ -139,7 +141,7 @@ static bool disk_has_room(const struct replica *replica)
     return log_bytes(replica->backend.log) <
                options->log_retained_bytes + options->transfer_log_bytes_max &&
            (statvfs(options->directory, &fs) != 0 ||
-            (uint64_t)fs.f_bavail * fs.f_frsize >= 2 * options->disk_free_bytes_min);
+            disk_free_bytes(&fs) >= 2 * options->disk_free_bytes_min);
 }
 
 /* The first entry that other nodes still need, though this node does not. UINT64_MAX: none. */

@@ -224,7 +224,7 @@ static uint64_t disk_gives(const struct cold *cold)
 {
     struct statvfs disk;
 
-    if (fstatvfs(cold->active_fd, &disk) != 0) {
+    if (fstatvfs(cold->active_fd, &disk) != 0 || disk.f_blocks == 0) {
         return UINT64_MAX;
     }
     uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;

@@ -35,7 +35,7 @@ uint64_t warm_disk_free_bytes(const struct warm *warm)
 {
     mdb_filehandle_t fd;
     struct statvfs disk;
-    if (mdb_env_get_fd(warm->env, &fd) != 0 || fstatvfs(fd, &disk) != 0) {
+    if (mdb_env_get_fd(warm->env, &fd) != 0 || fstatvfs(fd, &disk) != 0 || disk.f_blocks == 0) {
         return UINT64_MAX;
     }
     return (uint64_t)disk.f_bavail * disk.f_frsize;
