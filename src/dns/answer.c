@@ -16,9 +16,10 @@
 
 struct dns_answer {
     struct dns_question question; /* To look up: a service or a node */
-    size_t instances_max;         /* That the response may need */
+    size_t instances_max;         /* More never fit into the response */
     const char *datacenter;
-    bool is_local;
+    bool is_local, by_udp;
+    bool is_of_zone;        /* The question is for the servers of the zone */
     char text[NS_MAXDNAME]; /* Of the question */
     struct dns_query query;
     struct dns_response response;
@@ -81,7 +82,11 @@ static void question_set(struct dns_answer *answer, const char *name)
         answer->rcode = answer->aliases == 0 ? ns_r_refused : ns_r_noerror;
         break;
     case DNS_SUBJECT_ZONE:
+        answer->is_of_zone = true;
         answer->question = (struct dns_question){.subject = DNS_SUBJECT_SERVICE, .name = "consul"};
+        break;
+    case DNS_SUBJECT_INNER:
+        refuse(answer, ns_r_noerror);
         break;
     case DNS_SUBJECT_NOTHING:
         refuse(answer, ns_r_nxdomain);
@@ -108,8 +113,8 @@ static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t
                         : taken < DNS_UDP_BYTES_MAX ? taken
                                                     : DNS_UDP_BYTES_MAX;
     dns_response_begin(&answer->response, response, size, &answer->query);
-    const size_t most = size / ADDRESS_RECORD_BYTES_MIN;
-    answer->instances_max = most < DNS_INSTANCES_MAX ? most : DNS_INSTANCES_MAX;
+    answer->by_udp = by_udp;
+    answer->instances_max = size / ADDRESS_RECORD_BYTES_MIN;
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
     answer->aliases = 0;
     answer->serial = (uint32_t)time(NULL);
@@ -208,17 +213,24 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
             instances[n_servers++] = instances[i];
         }
     }
-    if (type == ns_t_srv) {
-        dns_add_servers(&answer->response, ns_s_an, answer->response.owner, ns_t_srv, instances,
-                        n_servers, answer->datacenter, &answer->hosts);
-        return;
+    /* By UDP a resolver can still get everything, by TCP. There the servers count before their addresses. */
+    struct dns_servers servers = {.section = ns_s_an,
+                                  .owner = answer->response.owner,
+                                  .type = ns_t_srv,
+                                  .datacenter = answer->datacenter,
+                                  .need_addresses = answer->by_udp};
+    if (answer->is_of_zone) {
+        servers.section = type == ns_t_soa ? ns_s_ns : ns_s_an;
+        servers.owner = answer->zone;
+        servers.type = ns_t_ns;
+        n_servers = n_servers < NAME_SERVERS_MAX ? n_servers : NAME_SERVERS_MAX;
     }
-    if (type == ns_t_soa) {
+    if (answer->is_of_zone && type != ns_t_ns) {
+        const struct dns_response before = answer->response;
         dns_add_zone(&answer->response, ns_s_an, answer->zone, answer->serial);
+        response_settle(&answer->response, &before);
     }
-    dns_add_servers(&answer->response, type == ns_t_soa ? ns_s_ns : ns_s_an, answer->zone, ns_t_ns,
-                    instances, n_servers < NAME_SERVERS_MAX ? n_servers : NAME_SERVERS_MAX,
-                    answer->datacenter, &answer->hosts);
+    dns_add_servers(&answer->response, &servers, instances, n_servers, &answer->hosts);
 }
 
 /* An alias must be alone: it counts only if no instance has an address of the right kind. */
@@ -245,29 +257,43 @@ static void addresses_answer(struct dns_answer *answer, const struct dns_instanc
     }
 }
 
+/* Whether there may be names below one that has no record. NXDOMAIN would deny them all (RFC 8020). A label
+ * such as _tcp may stand behind any service. */
+static bool is_inner(const struct dns_answer *answer, const struct dns_names *names,
+                     struct dns_question question, struct dns_instance *instances)
+{
+    if (question.subject == DNS_SUBJECT_SERVICE && question.tag == NULL) {
+        return *question.name == '_';
+    }
+    question.is_suffix = true;
+    return names->find(names->context, &question, answer->is_local, instances) != 0;
+}
+
 static void lookup_answer(struct dns_answer *answer, const struct dns_names *names)
 {
     struct dns_instance instances[DNS_INSTANCES_MAX];
-    const int n = names->find(names->context, &answer->question, answer->is_local, instances);
-    const enum dns_subject subject = answer->question.subject;
-    const uint16_t type = answer->query.type;
+    const struct dns_question question = answer->question;
+    const int n_found = names->find(names->context, &question, answer->is_local, instances);
     const struct dns_instance *shuffled[DNS_INSTANCES_MAX];
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
-    if (n < 0) {
+    if (n_found < 0) {
         answer->rcode = answer->aliases == 0 ? ns_r_servfail : ns_r_noerror;
         return;
     }
-    if (n == 0 && type != ns_t_soa && type != ns_t_ns) {
-        refuse(answer, ns_r_nxdomain);
+    if (n_found == 0 && !answer->is_of_zone) {
+        refuse(answer, is_inner(answer, names, question, instances) ? ns_r_noerror : ns_r_nxdomain);
         return;
     }
-    if (subject == DNS_SUBJECT_NODE) {
+    if (question.subject == DNS_SUBJECT_NODE) {
         node_answer(answer, instances[0]);
     } else {
-        instances_shuffle(instances, (size_t)n, shuffled);
-        (type == ns_t_srv || type == ns_t_soa || type == ns_t_ns
-             ? servers_answer
-             : addresses_answer)(answer, shuffled, (size_t)n);
+        const size_t n = n_found < DNS_INSTANCES_MAX ? (size_t)n_found : DNS_INSTANCES_MAX;
+        instances_shuffle(instances, n, shuffled);
+        (answer->query.type == ns_t_srv || answer->is_of_zone ? servers_answer : addresses_answer)(
+            answer, shuffled, n);
+        if (n_found > DNS_INSTANCES_MAX && answer->response.counts[ns_s_an] > 0) {
+            answer->response.truncated = true;
+        }
     }
     if (!needs_lookup(answer)) {
         refuse(answer, ns_r_noerror);
@@ -312,6 +338,5 @@ size_t dns_answer(const struct dns_names *names, const uint8_t *query, size_t n,
     for (size_t i = 0; i < answer.hosts.n; i++) {
         host_describe(&answer, names, answer.hosts.names[i]);
     }
-    answer.response.truncated = answer.response.truncated && by_udp;
     return dns_response_end(&answer.response, &answer.query, answer.rcode);
 }

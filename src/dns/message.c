@@ -10,6 +10,7 @@
 #define FLAG_AUTHORITATIVE     0x0400
 #define FLAG_TRUNCATED         0x0200
 #define FLAG_RECURSION_DESIRED 0x0100
+#define FLAG_CHECKING_DISABLED 0x0010
 #define OPCODE_SHIFT           11
 #define OPCODE_MASK            0xf
 
@@ -17,26 +18,36 @@
 #define POINTER          0xc000
 #define OFFSET_MAX       0x3fff
 #define EDNS_BAD_VERSION 16
+#define EDNS_DNSSEC_OK   0x8000
 
 /* ------------------------------------------------------------------------------------- queries */
 
-/* The first record of type OPT counts. */
+/* A message has at most one record of type OPT: an additional one that belongs to the root. */
 static int edns_read(ns_msg *message, struct dns_query *query)
 {
-    for (int i = 0; i < ns_msg_count(*message, ns_s_ar); i++) {
-        ns_rr record;
-        if (ns_parserr(message, ns_s_ar, i, &record) != 0) {
-            return ns_r_formerr;
-        }
-        if (ns_rr_type(record) == ns_t_opt) {
+    int rcode = ns_r_noerror;
+    for (ns_sect section = ns_s_an; section < ns_s_max; section++) {
+        for (int i = 0; i < ns_msg_count(*message, section); i++) {
+            ns_rr record;
+            if (ns_parserr(message, section, i, &record) != 0) {
+                return ns_r_formerr;
+            }
+            if (ns_rr_type(record) != ns_t_opt) {
+                continue;
+            }
+            const bool is_second = query->has_edns;
             query->has_edns = true;
+            if (is_second || section != ns_s_ar || strcmp(ns_rr_name(record), ".") != 0) {
+                return ns_r_formerr;
+            }
+            query->dnssec_ok = (ns_rr_ttl(record) & EDNS_DNSSEC_OK) != 0;
             if (ns_rr_class(record) > DNS_RESPONSE_BYTES_MIN) {
                 query->udp_bytes_max = (uint16_t)ns_rr_class(record);
             }
-            return (ns_rr_ttl(record) >> 16 & 0xff) == 0 ? ns_r_noerror : EDNS_BAD_VERSION;
+            rcode = (ns_rr_ttl(record) >> 16 & 0xff) == 0 ? ns_r_noerror : EDNS_BAD_VERSION;
         }
     }
-    return ns_r_noerror;
+    return rcode;
 }
 
 bool dns_query_read(const uint8_t *bytes, size_t n, struct dns_query *ret_query, int *ret_rcode)
@@ -51,6 +62,7 @@ bool dns_query_read(const uint8_t *bytes, size_t n, struct dns_query *ret_query,
     *ret_query = (struct dns_query){.id = (uint16_t)ns_get16(bytes),
                                     .opcode = flags >> OPCODE_SHIFT & OPCODE_MASK,
                                     .recursion_desired = (flags & FLAG_RECURSION_DESIRED) != 0,
+                                    .checking_disabled = (flags & FLAG_CHECKING_DISABLED) != 0,
                                     .udp_bytes_max = DNS_RESPONSE_BYTES_MIN};
     if (ret_query->opcode != ns_o_query) {
         *ret_rcode = ns_r_notimpl;
@@ -168,7 +180,7 @@ size_t dns_response_end(struct dns_response *response, const struct dns_query *q
         dns_put(response, "", 1); /* The root */
         dns_put_u16(response, ns_t_opt);
         dns_put_u16(response, DNS_UDP_BYTES_MAX);
-        dns_put_u32(response, (uint32_t)rcode >> 4 << 24);
+        dns_put_u32(response, (uint32_t)rcode >> 4 << 24 | (query->dnssec_ok ? EDNS_DNSSEC_OK : 0));
         dns_put_u16(response, 0);
         response->counts[ns_s_ar]++;
     }
@@ -176,7 +188,8 @@ size_t dns_response_end(struct dns_response *response, const struct dns_query *q
     const unsigned flags =
         FLAG_RESPONSE | (unsigned)query->opcode << OPCODE_SHIFT |
         (is_ours ? FLAG_AUTHORITATIVE : 0) | (response->truncated ? FLAG_TRUNCATED : 0) |
-        (query->recursion_desired ? FLAG_RECURSION_DESIRED : 0) | ((unsigned)rcode & 0xf);
+        (query->recursion_desired ? FLAG_RECURSION_DESIRED : 0) |
+        (query->checking_disabled ? FLAG_CHECKING_DISABLED : 0) | ((unsigned)rcode & 0xf);
     ns_put16(query->id, response->bytes);
     ns_put16(flags, response->bytes + 2);
     for (int section = 0; section < ns_s_max; section++) {

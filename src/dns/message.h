@@ -24,6 +24,7 @@ struct dns_query {
     uint16_t type, class;
     uint8_t opcode;
     bool recursion_desired;
+    bool checking_disabled, dnssec_ok; /* The response only repeats these */
     bool has_question;
     bool has_edns;
     uint16_t udp_bytes_max; /* That the client takes */

@@ -24,9 +24,10 @@ struct dns_instance {
 
 struct dns_names {
     const char *datacenter;
-    /* Finds a node, healthy or not, or the instances of a service without a critical check: by chance if
-     * there are more than DNS_INSTANCES_MAX. Returns their number, or -1 if nobody can tell. The texts are
-     * valid until the next call. `is_local`: the query comes from this machine. The server's thread; must not block. */
+    /* Finds a node, healthy or not, or the instances of a service without a critical check. Returns their number,
+     * or -1 if nobody can tell. If there are more than DNS_INSTANCES_MAX, that many are chosen by chance. With
+     * question->is_suffix it counts only whether there is any. The texts are valid until the next call.
+     * `is_local`: the query comes from this machine. The server's thread; must not block. */
     int (*find)(void *context, const struct dns_question *question, bool is_local,
                 struct dns_instance *ret_instances);
     void *context;

@@ -8,7 +8,6 @@
 
 #include <arpa/nameser.h>
 #include <ctype.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
@@ -42,27 +41,19 @@ static enum dns_subject subject_of(const char *label)
 }
 
 /* Cuts the text down to what stands before the kind of the name. */
-static enum dns_subject subject_cut(char *text, uint16_t type, const char *datacenter)
+static enum dns_subject subject_cut(char *text, const char *datacenter)
 {
-    bool has_datacenter = false, is_elsewhere = false;
-    while (*text != '\0') {
-        char *label = last_label(text);
-        const enum dns_subject subject = subject_of(label);
-        if (subject != DNS_SUBJECT_NOTHING) {
-            label_cut(text, label);
-            return is_elsewhere && subject != DNS_SUBJECT_ADDRESS ? DNS_SUBJECT_NOTHING : subject;
-        }
-        if (type == ns_t_srv && *label == '_') {
-            return is_elsewhere ? DNS_SUBJECT_NOTHING : DNS_SUBJECT_SERVICE;
-        }
-        if (has_datacenter) {
-            break;
-        }
-        has_datacenter = true;
-        is_elsewhere = strcasecmp(label, datacenter) != 0;
+    char *label = last_label(text);
+    if (subject_of(label) == DNS_SUBJECT_NOTHING && strcasecmp(label, datacenter) == 0) {
         label_cut(text, label);
+        label = last_label(text);
     }
-    return DNS_SUBJECT_NOTHING;
+    if (*label == '_') {
+        return DNS_SUBJECT_SERVICE;
+    }
+    const enum dns_subject subject = *text == '\0' ? DNS_SUBJECT_INNER : subject_of(label);
+    label_cut(text, label);
+    return subject != DNS_SUBJECT_NOTHING && *text == '\0' ? DNS_SUBJECT_INNER : subject;
 }
 
 static struct dns_question service_read(char *text)
@@ -73,11 +64,12 @@ static struct dns_question service_read(char *text)
     }
     label_cut(text, name);
     if (*text != '_' || *name != '_' || strchr(text, '.') != NULL) {
-        return (struct dns_question){DNS_SUBJECT_SERVICE, name, text};
+        return (struct dns_question){.subject = DNS_SUBJECT_SERVICE, .name = name, .tag = text};
     }
     const char *tag = name + 1;
     const bool is_any = *tag == '\0' || strcmp(tag, "tcp") == 0;
-    return (struct dns_question){DNS_SUBJECT_SERVICE, text + 1, is_any ? NULL : tag};
+    return (struct dns_question){
+        .subject = DNS_SUBJECT_SERVICE, .name = text + 1, .tag = is_any ? NULL : tag};
 }
 
 struct dns_question dns_question_parse(char *text, uint16_t type, const char *datacenter)
@@ -89,16 +81,23 @@ struct dns_question dns_question_parse(char *text, uint16_t type, const char *da
     if (strcmp(label, "consul") != 0) {
         return (struct dns_question){.subject = DNS_SUBJECT_FOREIGN};
     }
-    if (type == ns_t_soa || type == ns_t_ns) {
+    if (label == text && (type == ns_t_soa || type == ns_t_ns || type == ns_t_any)) {
         return (struct dns_question){.subject = DNS_SUBJECT_ZONE};
     }
     label_cut(text, label);
     /* Nobody registers names that need an escape. */
     const enum dns_subject subject =
-        strchr(text, '\\') != NULL ? DNS_SUBJECT_NOTHING : subject_cut(text, type, datacenter);
-    if (subject == DNS_SUBJECT_NOTHING || *text == '\0') {
-        return (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
+        strchr(text, '\\') != NULL ? DNS_SUBJECT_NOTHING : subject_cut(text, datacenter);
+    if (subject == DNS_SUBJECT_NOTHING || subject == DNS_SUBJECT_INNER) {
+        return (struct dns_question){.subject = subject};
     }
     return subject == DNS_SUBJECT_SERVICE ? service_read(text)
                                           : (struct dns_question){.subject = subject, .name = text};
+}
+
+bool dns_name_is_below(const char *name, const char *suffix)
+{
+    const size_t n = strlen(name), suffix_len = strlen(suffix);
+    return n > suffix_len && name[n - suffix_len - 1] == '.' &&
+           strcasecmp(name + n - suffix_len, suffix) == 0;
 }

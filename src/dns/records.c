@@ -105,91 +105,114 @@ static bool is_host_name(const char *name)
     return name[strspn(name, letters)] == '\0';
 }
 
-/* An instance with an address of its own has no name: the digits of the address become one. */
-static void put_target(struct dns_response *response, const struct dns_instance *instance,
-                       const struct dns_place *place, const char *datacenter)
+/* False: DNS has no such name, for example because a label is empty or too long. */
+static bool node_name_write(const char *node, const char *datacenter,
+                            char ret_name[static NS_MAXDNAME])
 {
+    uint8_t packed[NS_MAXCDNAME];
+    snprintf(ret_name, NS_MAXDNAME, "%s.node.%s.consul", node, datacenter);
+    return is_host_name(node) && ns_name_pton(ret_name, packed, sizeof(packed)) >= 0;
+}
+
+struct target {
+    const struct dns_instance *instance;
+    uint16_t name; /* Offset in the response */
+    bool is_node;
+};
+
+/* An instance with an address of its own has no name: the digits of the address become one. */
+static void put_target(struct dns_response *response, struct target *target, const char *datacenter)
+{
+    const struct dns_instance *instance = target->instance;
+    const struct dns_place place = dns_place_of(instance);
     char name[NS_MAXDNAME];
-    if (place->family == AF_UNSPEC) {
-        dns_put_name(response, place->text);
+    target->name = (uint16_t)response->length;
+    if (place.family == AF_UNSPEC) {
+        dns_put_name(response, place.text);
         return;
     }
-    if (*instance->address == '\0' && is_host_name(instance->node)) {
-        snprintf(name, sizeof(name), "%s.node.%s.consul", instance->node, datacenter);
-    } else {
+    target->is_node =
+        *instance->address == '\0' && node_name_write(instance->node, datacenter, name);
+    if (!target->is_node) {
         char *end = name;
-        for (size_t i = 0; i < address_bytes(place); i++) {
-            end += sprintf(end, "%02x", place->address[i]);
+        for (size_t i = 0; i < address_bytes(&place); i++) {
+            end += sprintf(end, "%02x", place.address[i]);
         }
         snprintf(end, sizeof(name) - (size_t)(end - name), ".addr.%s.consul", datacenter);
     }
     dns_put_name(response, name);
 }
 
-/* Returns the offset of the target. */
-static size_t server_add(struct dns_response *response, ns_sect section, size_t owner,
-                         uint16_t type, const struct dns_instance *instance, const char *datacenter)
+static struct target server_add(struct dns_response *response, const struct dns_servers *servers,
+                                const struct dns_instance *instance)
 {
-    const struct dns_place place = dns_place_of(instance);
-    dns_record_begin(response, owner, type);
-    if (type == ns_t_srv) {
+    struct target target = {.instance = instance};
+    dns_record_begin(response, servers->owner, servers->type);
+    if (servers->type == ns_t_srv) {
         dns_put_u16(response, PRIORITY);
         dns_put_u16(response, instance->weight);
         dns_put_u16(response, instance->port);
     }
-    const size_t target = response->length;
-    put_target(response, instance, &place, datacenter);
-    dns_record_end(response, section);
+    put_target(response, &target, servers->datacenter);
+    dns_record_end(response, servers->section);
     return target;
 }
 
-static void target_describe(struct dns_response *response, size_t target,
-                            const struct dns_instance *instance)
+static void target_address_add(struct dns_response *response, const struct target *target)
 {
-    const struct dns_place place = dns_place_of(instance);
+    const struct dns_place place = dns_place_of(target->instance);
     if (place.family != AF_UNSPEC) {
-        dns_add_address(response, ns_s_ar, target, &place);
-        if (*instance->address == '\0') {
-            dns_add_metadata(response, ns_s_ar, target, instance);
+        dns_add_address(response, ns_s_ar, target->name, &place);
+    }
+}
+
+static void target_metadata_add(struct dns_response *response, const struct target *target)
+{
+    if (target->is_node) {
+        dns_add_metadata(response, ns_s_ar, target->name, target->instance);
+    }
+}
+
+/* Additional records may be missing without a mark (RFC 2181, section 9). */
+static void targets_describe(struct dns_response *response, const struct target *targets, size_t n,
+                             void (*add)(struct dns_response *, const struct target *))
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct dns_response before = *response;
+        add(response, &targets[i]);
+        if (response->fault != DNS_FAULT_NONE) {
+            *response = before;
         }
     }
 }
 
-void dns_add_servers(struct dns_response *response, ns_sect section, size_t owner, uint16_t type,
-                     const struct dns_instance *const *instances, size_t n, const char *datacenter,
+void dns_add_servers(struct dns_response *response, const struct dns_servers *servers,
+                     const struct dns_instance *const *instances, size_t n,
                      struct dns_hosts *ret_hosts)
 {
-    struct {
-        const struct dns_instance *instance;
-        size_t name;
-    } targets[DNS_INSTANCES_MAX];
-    size_t n_targets = 0, targets_bytes = 0;
+    struct target targets[DNS_INSTANCES_MAX];
+    size_t n_targets = 0, addresses_bytes = 0;
+    ret_hosts->n = 0;
     for (size_t i = 0; i < n; i++) {
         const struct dns_response before = *response;
-        const size_t name = server_add(response, section, owner, type, instances[i], datacenter);
+        const struct target target = server_add(response, servers, instances[i]);
         const struct dns_response after = *response;
-        /* Only to see whether there is room. */
-        target_describe(response, name, instances[i]);
-        const size_t bytes = targets_bytes + response->length - after.length;
-        const enum dns_fault fault = response->fault;
-        if (fault == DNS_FAULT_NONE && bytes <= response->size - after.length) {
-            *response = after;
-            targets[n_targets].instance = instances[i];
-            targets[n_targets++].name = name;
-            targets_bytes = bytes;
+        if (servers->need_addresses) {
+            target_address_add(response, &target); /* Only to see whether there is room */
+        }
+        const size_t bytes = addresses_bytes + response->length - after.length;
+        if (response->fault != DNS_FAULT_NONE || bytes > response->size - after.length) {
+            *response = before;
+            response->truncated = true;
             continue;
         }
-        *response = before;
-        if (fault != DNS_FAULT_NAME) {
-            response->truncated = true;
-            break;
+        *response = after;
+        targets[n_targets++] = target;
+        addresses_bytes = bytes;
+        if (dns_place_of(instances[i]).family == AF_UNSPEC) {
+            ret_hosts->names[ret_hosts->n++] = target.name;
         }
     }
-    ret_hosts->n = 0;
-    for (size_t i = 0; i < n_targets; i++) {
-        target_describe(response, targets[i].name, targets[i].instance);
-        if (dns_place_of(targets[i].instance).family == AF_UNSPEC) {
-            ret_hosts->names[ret_hosts->n++] = (uint16_t)targets[i].name;
-        }
-    }
+    targets_describe(response, targets, n_targets, target_address_add);
+    targets_describe(response, targets, n_targets, target_metadata_add);
 }

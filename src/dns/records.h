@@ -32,11 +32,18 @@ struct dns_hosts {
     size_t n;
 };
 
-/* Adds a record of type SRV or NS for each instance, and behind them the addresses of all targets. If not
- * everything fits, the last instances are left out with their addresses, and the response counts as
- * truncated. */
-void dns_add_servers(struct dns_response *response, ns_sect section, size_t owner, uint16_t type,
-                     const struct dns_instance *const *instances, size_t n, const char *datacenter,
+struct dns_servers {
+    ns_sect section;
+    size_t owner;
+    uint16_t type; /* SRV or NS */
+    const char *datacenter;
+    bool need_addresses; /* A server goes in only if the address of its target fits, too */
+};
+
+/* Adds a record for each instance. The addresses of the targets get the room that is left, and then the metadata
+ * of their nodes. If an instance is left out, the response counts as truncated. */
+void dns_add_servers(struct dns_response *response, const struct dns_servers *servers,
+                     const struct dns_instance *const *instances, size_t n,
                      struct dns_hosts *ret_hosts);
 
 #endif

@@ -46,6 +46,37 @@ static bool sample_add(void *context, const struct naming_match *match)
     return true;
 }
 
+struct suffix_search {
+    const char *suffix;
+    bool is_found;
+};
+
+static bool tags_search(void *context, const struct naming_match *match)
+{
+    struct suffix_search *search = context;
+    const char *tag = match->service->tags.first;
+    for (size_t i = 0; i < match->service->tags.n && !search->is_found;
+         i++, tag = naming_text_next(tag)) {
+        search->is_found = dns_name_is_below(tag, search->suffix);
+    }
+    return !search->is_found;
+}
+
+/* Looks at all nodes, since no index has the ends of their names. */
+static bool has_node_below(const struct naming_catalog *catalog, const struct naming_filter *filter,
+                           const char *suffix)
+{
+    struct naming_cursor cursor;
+    naming_seek(catalog, NAMING_NODES, NULL, NULL, &cursor);
+    for (const struct naming_item *node; (node = naming_next(&cursor)) != NULL;) {
+        if (dns_name_is_below(node->node, suffix) &&
+            naming_node_shown(catalog, filter, node->node) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A node that has just started would deny names that were registered meanwhile. */
 static bool has_caught_up(struct dns_service *service)
 {
@@ -77,6 +108,15 @@ static int names_find(void *context, const struct dns_question *question, bool i
     query.filter =
         services_filter(grants_registry_renew(replica_grants(service->replica), &service->grants),
                         &nobody, &query, &reader);
+    if (question->is_suffix && of_node) {
+        return has_node_below(&service->catalog, query.filter, question->name);
+    }
+    if (question->is_suffix) {
+        struct suffix_search search = {.suffix = question->tag};
+        query.tags.n = 0;
+        naming_select(&service->catalog, &query, tags_search, &search);
+        return search.is_found;
+    }
     if (of_node) {
         const struct naming_item *node =
             naming_node_shown(&service->catalog, query.filter, question->name);
@@ -87,7 +127,7 @@ static int names_find(void *context, const struct dns_question *question, bool i
     }
     struct sample sample = {.instances = ret_instances};
     naming_select(&service->catalog, &query, sample_add, &sample);
-    return sample.n_seen < DNS_INSTANCES_MAX ? sample.n_seen : DNS_INSTANCES_MAX;
+    return sample.n_seen;
 }
 
 int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,

@@ -85,6 +85,16 @@ static void a_node_whose_name_is_no_host_name_is_given_by_its_address(void **sta
     expect("::1.node.consul", ns_t_txt, " TXT a=b\n");
 }
 
+static void the_ends_of_names_with_dots_exist(void **state)
+{
+    naming_put("/v1/catalog/register", "{'Node':'db.Rack.example','Address':'10.0.0.9',"
+                                       "'Service':{'Service':'db','Tags':['x','v1.2']}}");
+    expect("rack.example.node.consul", ns_t_a, "NOERROR");
+    expect("ack.example.node.consul", ns_t_a, "NXDOMAIN");
+    expect("2.db.service.east.consul", ns_t_a, "NOERROR");
+    expect("v1.db.service.east.consul", ns_t_a, "NXDOMAIN");
+}
+
 static void expect_by_both(const char *name, const char *status)
 {
     const int tcp = connect_to(consul_cluster, SOCK_STREAM);
@@ -119,6 +129,8 @@ static void queries_find_what_the_user_anonymous_may_read(void **state)
     expect_by_both("bare.node.consul", " A 10.0.0.3\n");
     expect_by_both("vault.service.consul", "NXDOMAIN");
     expect_by_both("b.node.consul", "NXDOMAIN");
+    expect_by_both("example.node.consul", "NXDOMAIN");
+    expect_by_both("2.db.service.consul", "NXDOMAIN");
     assert_null(strstr(ask_udp(udp, "alias.service.consul", ns_t_a), "10.0.0.2"));
     assert_null(strstr(ask_udp(udp, "consul", ns_t_ns), "127.0.0.1"));
 
@@ -132,6 +144,7 @@ int main(void)
         cmocka_unit_test(members_are_found_by_name),
         cmocka_unit_test(only_healthy_instances_are_found),
         cmocka_unit_test(a_node_whose_name_is_no_host_name_is_given_by_its_address),
+        cmocka_unit_test(the_ends_of_names_with_dots_exist),
         cmocka_unit_test(queries_find_what_the_user_anonymous_may_read),
     };
     return cmocka_run_group_tests(tests, start, stop);

@@ -96,7 +96,7 @@ static void what_is_not_there_differs_from_what_has_no_such_record(void **state)
     assert_string_equal(ask("none.service.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
     assert_string_equal(ask("v9.web.service.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
     assert_string_equal(ask("none.node.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
-    assert_string_equal(ask("consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("other.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
     assert_string_equal(ask("web.service.consul", ns_t_aaaa), "NOERROR\n" NO_RECORD);
     assert_string_equal(ask("web.service.consul", ns_t_mx), "NOERROR\n" NO_RECORD);
     assert_string_equal(ask("n1.node.consul", ns_t_srv), "NOERROR\n" NO_RECORD);
@@ -119,10 +119,41 @@ static void the_zone_names_its_servers(void **state)
                                                  "consul SOA ns.consul hostmaster.consul\n"
                                                  "authority: consul NS n1.node.dc1.consul\n"
                                                  "additional: n1.node.dc1.consul A 10.0.0.1\n");
-    assert_string_equal(ask("web.service.consul", ns_t_ns),
-                        "NOERROR\n"
-                        "consul NS n1.node.dc1.consul\n"
-                        "additional: n1.node.dc1.consul A 10.0.0.1\n");
+    assert_string_equal(ask("consul", ns_t_ns), "NOERROR\n"
+                                                "consul NS n1.node.dc1.consul\n"
+                                                "additional: n1.node.dc1.consul A 10.0.0.1\n");
+}
+
+static void no_other_name_has_the_records_of_the_zone(void **state)
+{
+    for (int i = 0; i < 2; i++) {
+        const uint16_t type = i == 0 ? ns_t_soa : ns_t_ns;
+        assert_string_equal(ask("service.consul", type), "NOERROR\n" NO_RECORD);
+        assert_string_equal(ask("web.service.consul", type), "NOERROR\n" NO_RECORD);
+        assert_string_equal(ask("n1.node.consul", type), "NOERROR\n" NO_RECORD);
+        assert_string_equal(ask("none.service.consul", type), "NXDOMAIN\n" NO_RECORD);
+    }
+}
+
+/* A resolver may ask label by label, with any type, and stops at NXDOMAIN. */
+static void each_end_of_a_name_exists(void **state)
+{
+    static const char *const names[] = {"a.b.web.service.dc1.consul", "m.dot.node.consul",
+                                        "m.dot.node.dc1.consul",      "0a090902.addr.dc1.consul",
+                                        "_web._v1.service.consul",    "_web._tcp.consul",
+                                        "_web._v1.dc1.consul"};
+    static const uint16_t types[] = {ns_t_a, ns_t_ns, ns_t_srv, ns_t_any};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        for (const char *end = names[i]; *end != '\0'; end++) {
+            for (size_t j = 0; j < 4 && (end == names[i] || end[-1] == '.'); j++) {
+                if (strncmp(ask(end, types[j]), "NOERROR\n", 8) != 0) {
+                    fail_msg("%s does not exist for type %u", end, types[j]);
+                }
+            }
+        }
+    }
+    assert_string_equal(ask("ot.node.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("b.six.service.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
 }
 
 static void the_question_is_echoed_as_sent(void **state)
@@ -140,11 +171,13 @@ static void others_questions_are_refused(void **state)
     assert_string_equal(ask("broken.service.consul", ns_t_a), "SERVFAIL\n");
 }
 
-static void instances_with_impossible_names_are_left_out(void **state)
+static void a_node_with_an_impossible_name_is_given_by_its_address(void **state)
 {
     assert_string_equal(ask("impossible.service.consul", ns_t_srv),
                         "NOERROR\n"
+                        "impossible.service.consul SRV 1 1 90 0a000102.addr.dc1.consul\n"
                         "impossible.service.consul SRV 1 1 90 n1.node.dc1.consul\n"
+                        "additional: 0a000102.addr.dc1.consul A 10.0.1.2\n"
                         "additional: n1.node.dc1.consul A 10.0.0.1\n");
 }
 
@@ -174,6 +207,16 @@ static void a_packet_has_as_many_instances_as_fit_with_their_addresses(void **st
     assert_null(strstr(text, "truncated"));
     assert_int_equal(count(text, " SRV "), TABLE_BIG);
     assert_int_equal(count(text, "additional: "), TABLE_BIG);
+}
+
+static void by_tcp_all_instances_are_named_or_the_response_is_marked(void **state)
+{
+    const char *text = ask_sized("full.service.consul", ns_t_srv, 0, false);
+    assert_null(strstr(text, "truncated"));
+    assert_int_equal(count(text, " SRV "), DNS_INSTANCES_MAX);
+    assert_non_null(strstr(ask_sized("huge.service.consul", ns_t_srv, 0, false), "truncated"));
+    assert_non_null(strstr(ask_sized("huge.service.consul", ns_t_a, 0, false), "truncated"));
+    assert_non_null(strstr(ask_sized("nameless.service.consul", ns_t_srv, 0, false), "truncated"));
 }
 
 static void instances_come_in_random_order(void **state)
@@ -218,6 +261,31 @@ static void a_later_version_of_edns_is_refused(void **state)
     assert_int_equal(response[length - 6], 1); /* BADVERS is 16 */
 }
 
+static void the_flags_of_dnssec_are_repeated(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 1232, query, sizeof(query));
+    for (int set = 0; set < 2; set++) {
+        query[3] = set ? 0x10 : 0;     /* CD */
+        query[n - 4] = set ? 0x80 : 0; /* DO */
+        const size_t length = table_answer(query, n, true, response);
+        assert_int_equal(response[3], query[3]);
+        assert_int_equal(response[length - 4], query[n - 4]);
+    }
+}
+
+static void a_second_record_of_edns_is_refused(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 1232, query, sizeof(query));
+    memcpy(query + n, query + n - 11, 11);
+    query[11] = 2;
+    assert_string_equal(response_text(response, table_answer(query, n + 11, true, response)),
+                        "FORMERR\n");
+}
+
 static void responses_get_no_response(void **state)
 {
     static uint8_t response[DNS_MESSAGE_BYTES_MAX];
@@ -241,7 +309,12 @@ int main(void)
         cmocka_unit_test(the_zone_names_its_servers),
         cmocka_unit_test(the_question_is_echoed_as_sent),
         cmocka_unit_test(others_questions_are_refused),
-        cmocka_unit_test(instances_with_impossible_names_are_left_out),
+        cmocka_unit_test(no_other_name_has_the_records_of_the_zone),
+        cmocka_unit_test(each_end_of_a_name_exists),
+        cmocka_unit_test(a_node_with_an_impossible_name_is_given_by_its_address),
+        cmocka_unit_test(by_tcp_all_instances_are_named_or_the_response_is_marked),
+        cmocka_unit_test(the_flags_of_dnssec_are_repeated),
+        cmocka_unit_test(a_second_record_of_edns_is_refused),
         cmocka_unit_test(a_packet_has_as_many_instances_as_fit_with_their_addresses),
         cmocka_unit_test(instances_come_in_random_order),
         cmocka_unit_test(damaged_queries_get_an_error_or_nothing),

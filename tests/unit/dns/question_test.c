@@ -14,6 +14,7 @@ static void expect(const char *name, uint16_t type, const char *expected)
         [DNS_SUBJECT_FOREIGN] = "foreign", [DNS_SUBJECT_ZONE] = "zone",
         [DNS_SUBJECT_NOTHING] = "nothing", [DNS_SUBJECT_SERVICE] = "service",
         [DNS_SUBJECT_NODE] = "node",       [DNS_SUBJECT_ADDRESS] = "address",
+        [DNS_SUBJECT_INNER] = "inner",
     };
     char text[NS_MAXDNAME], result[3 * NS_MAXDNAME];
     snprintf(text, sizeof(text), "%s", name);
@@ -40,7 +41,7 @@ static void services_have_the_form_of_rfc_2782(void **state)
     expect("_web._.service.consul", ns_t_a, "service web");
     expect("_web._tcp.consul", ns_t_srv, "service web");
     expect("_web._tcp.dc1.consul", ns_t_srv, "service web");
-    expect("_web._tcp.consul", ns_t_a, "nothing");
+    expect("_web._tcp.consul", ns_t_a, "service web");
     expect("_web.service.consul", ns_t_srv, "service _web");
     expect("x._web._v1.service.consul", ns_t_srv, "service _v1 x._web");
 }
@@ -68,20 +69,20 @@ static void case_does_not_matter(void **state)
 static void addresses_have_names(void **state)
 {
     expect("0A000001.addr.dc1.consul", ns_t_a, "address 0a000001");
-    expect("0a000001.addr.dc2.consul", ns_t_a, "address 0a000001");
+    expect("0a000001.addr.dc2.consul", ns_t_a, "nothing");
 }
 
-static void the_zone_answers_for_all_its_names(void **state)
+static void only_the_top_has_the_records_of_the_zone(void **state)
 {
     expect("consul", ns_t_soa, "zone");
-    expect("web.service.consul", ns_t_ns, "zone");
+    expect("web.service.consul", ns_t_ns, "service web");
+    expect("consul", ns_t_a, "inner");
+    expect("service.consul", ns_t_soa, "inner");
+    expect("dc1.consul", ns_t_a, "inner");
 }
 
 static void other_names_mean_nothing(void **state)
 {
-    expect("consul", ns_t_a, "nothing");
-    expect("service.consul", ns_t_a, "nothing");
-    expect("dc1.consul", ns_t_a, "nothing");
     expect("web.query.consul", ns_t_a, "nothing");
     expect("w\\032b.service.consul", ns_t_a, "nothing");
     expect("example.org", ns_t_a, "foreign");
@@ -99,7 +100,7 @@ int main(void)
         cmocka_unit_test(the_data_centre_may_be_named),
         cmocka_unit_test(case_does_not_matter),
         cmocka_unit_test(addresses_have_names),
-        cmocka_unit_test(the_zone_answers_for_all_its_names),
+        cmocka_unit_test(only_the_top_has_the_records_of_the_zone),
         cmocka_unit_test(other_names_mean_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

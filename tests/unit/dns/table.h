@@ -76,6 +76,9 @@ static const struct table_row table[] = {
     {"impossible",
      "",
      {.node = "n1", .node_address = "10.0.0.1", .address = "", .port = 90, .weight = 1}},
+    {"nameless",
+     "",
+     {.node = "n1", .node_address = "10.0.0.1", .address = "a..b", .port = 91, .weight = 1}},
     {"consul",
      "",
      {.node = "n1", .node_address = "10.0.0.1", .address = "", .port = 8089, .weight = 1}},
@@ -88,16 +91,35 @@ static inline bool table_has(const struct table_row *row, const char *service, c
            (tag == NULL || strcasecmp(row->tag, tag) == 0);
 }
 
-static inline int table_big(struct dns_instance *ret_instances)
+static inline int table_many(int n, bool described, struct dns_instance *ret_instances)
 {
-    static char names[TABLE_BIG][8], addresses[TABLE_BIG][16];
-    for (size_t i = 0; i < TABLE_BIG; i++) {
-        snprintf(names[i], sizeof(names[i]), "big%zu", i);
-        snprintf(addresses[i], sizeof(addresses[i]), "10.1.0.%zu", i);
-        ret_instances[i] = (struct dns_instance){
-            .node = names[i], .node_address = addresses[i], .address = "", .port = 1, .weight = 1};
+    static const char meta[] =
+        "rfc1035-long\0a text that takes more room than the record of a server";
+    static char names[DNS_INSTANCES_MAX][16], addresses[DNS_INSTANCES_MAX][32];
+    for (int i = 0; i < n && i < DNS_INSTANCES_MAX; i++) {
+        snprintf(names[i], sizeof(names[i]), "big%d", i);
+        snprintf(addresses[i], sizeof(addresses[i]), "10.1.%d.%d", i / 256, i % 256);
+        ret_instances[i] = (struct dns_instance){.node = names[i],
+                                                 .node_address = addresses[i],
+                                                 .node_meta = meta,
+                                                 .n_node_meta = described,
+                                                 .address = "",
+                                                 .port = 1,
+                                                 .weight = 1};
     }
-    return TABLE_BIG;
+    return n;
+}
+
+static inline bool table_fits(const struct table_row *row, const struct dns_question *question,
+                              const char *name)
+{
+    if (question->subject == DNS_SUBJECT_NODE) {
+        return question->is_suffix ? dns_name_is_below(row->instance.node, name)
+                                   : strcasecmp(row->instance.node, name) == 0;
+    }
+    return question->is_suffix
+               ? table_has(row, name, NULL) && dns_name_is_below(row->tag, question->tag)
+               : table_has(row, name, question->tag);
 }
 
 static inline int table_find(void *context, const struct dns_question *question, bool is_local,
@@ -105,11 +127,16 @@ static inline int table_find(void *context, const struct dns_question *question,
 {
     /* Only this machine finds the service "inner", which is another name of "web". */
     const char *name = is_local && strcmp(question->name, "inner") == 0 ? "web" : question->name;
-    int n = strcmp(name, "big") == 0 ? table_big(ret_instances) : 0;
+    int n = strcmp(name, "big") == 0    ? table_many(TABLE_BIG, false, ret_instances)
+            : strcmp(name, "full") == 0 ? table_many(DNS_INSTANCES_MAX, true, ret_instances)
+            : strcmp(name, "huge") == 0 ? table_many(DNS_INSTANCES_MAX + 1, false, ret_instances)
+                                        : 0;
+    if (n > 0) {
+        return n;
+    }
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-        if (question->subject == DNS_SUBJECT_NODE
-                ? n == 0 && strcasecmp(table[i].instance.node, name) == 0
-                : table_has(&table[i], name, question->tag)) {
+        if ((n == 0 || question->subject != DNS_SUBJECT_NODE) &&
+            table_fits(&table[i], question, name)) {
             ret_instances[n++] = table[i].instance;
         }
     }
