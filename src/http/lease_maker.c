@@ -31,21 +31,13 @@ bool lease_maker_is(const struct caller *caller, const char *text, size_t n)
            memcmp(maker.name, caller->identity.name, maker.name_len) == 0;
 }
 
-bool lease_maker_is_other(const struct caller *caller, const char *text, size_t n)
+bool lease_is_of_lock(const char *text, size_t n)
 {
-    return lease_maker_read(text, n).name_len > 0 && !lease_maker_is(caller, text, n);
+    return h2o_memis(text, lease_maker_read(text, n).kind_len, H2O_STRLIT(LEASE_KIND_LOCK));
 }
 
-bool lease_maker_excludes(struct loop *loop, const struct caller *caller, const char *text,
-                          size_t n)
+/* Its JSON goes on where the id ends. */
+bool lease_is_session(const char *text, size_t n)
 {
-    if (!lease_maker_is_other(caller, text, n)) {
-        return false;
-    }
-    const struct lease_maker maker = lease_maker_read(text, n);
-    char name[GRANTS_NAME_BYTES_MAX + 1];
-    snprintf(name, sizeof(name), "%.*s", (int)maker.name_len, maker.name);
-    const struct grants *grants = loop_grants(loop);
-    const struct grants_user *user = grants_user(grants, name);
-    return user == NULL || !grants_is_admin(grants, user);
+    return n > 0 && *text == ',';
 }

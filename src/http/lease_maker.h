@@ -1,12 +1,11 @@
-/* The user who made a lease. Its name ends the lease's text, after a line break.
- *
- * The keys of a lease decide who may use it. A lease without keys may be about to get some, so it is its
- * maker's: a key of somebody else would keep the maker from renewing it. */
+/* The text of a lease tells its kind, and after a line break the user who made it. lease_rule.h says what
+ * follows from both. */
 #ifndef TIERKV_HTTP_LEASE_MAKER_H
 #define TIERKV_HTTP_LEASE_MAKER_H
 
 #include "http/caller.h"
 
+#define LEASE_KIND_LOCK            "lock" /* It was made for a lock. A session has its JSON there */
 #define LEASE_MAKER_KIND_BYTES_MAX 14
 #define LEASE_MAKER_TEXT_BYTES     (LEASE_MAKER_KIND_BYTES_MAX + 1 + GRANTS_NAME_BYTES_MAX + 1)
 
@@ -22,11 +21,7 @@ const char *lease_maker_sign(const struct caller *caller, const char *kind,
 struct lease_maker lease_maker_read(const char *text, size_t n);
 /* Whether the caller has made the lease with this text. All callers without a name count as one. */
 bool lease_maker_is(const struct caller *caller, const char *text, size_t n);
-/* Whether another user has made it. */
-bool lease_maker_is_other(const struct caller *caller, const char *text, size_t n);
-/* Whether that user keeps the lease to itself while it has no keys. An administrator does not: it may hand the
- * id to a user, and no key takes the lease from it. */
-bool lease_maker_excludes(struct loop *loop, const struct caller *caller, const char *text,
-                          size_t n);
+bool lease_is_of_lock(const char *text, size_t n);
+bool lease_is_session(const char *text, size_t n);
 
 #endif

@@ -216,7 +216,8 @@ static void a_stranger_neither_lists_nor_ends_a_session(void **state)
     char renewal[96];
     snprintf(renewal, sizeof(renewal), "/v1/session/renew/%s", session);
     naming_put_gets(renewal, "", 403, DENIED);
-    consul_expect_lock("s/bob/1", "acquire", session, "", "true");
+    as_root();
+    consul_expect_lock("s/root/1", "acquire", session, "", "true");
     consul_token = ann; /* That takes nothing from her */
     naming_put_gets(renewal, "", 200, "of ann");
     consul_token = bob;

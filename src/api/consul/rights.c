@@ -4,7 +4,7 @@
 #include "api/consul/acl.h"
 #include "api/consul/answer.h"
 #include "api/consul/query.h"
-#include "api/consul/session.h"
+#include "http/lease_rule.h"
 
 #define OPEN(path)                     ROUTE_RIGHT(NULL, path, RIGHTS_PUBLIC, GRANT_KEYS)
 #define ON_CLUSTER(path, rights)       ROUTE_RIGHT(NULL, path, rights, GRANT_KEYS)
@@ -18,12 +18,12 @@ static const struct route_right rows[] = {
     ON_KEYS("GET", "/v1/kv", RIGHT_READ),
     ON_KEYS(NULL, "/v1/txn", RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK),
 
-    ON_KEYS(NULL, "/v1/session/create", SESSION_RIGHTS_TO_CHANGE),
-    ON_KEYS(NULL, "/v1/session/renew/*", SESSION_RIGHTS_TO_CHANGE),
-    ON_KEYS(NULL, "/v1/session/destroy/*", SESSION_RIGHTS_TO_CHANGE),
-    ON_KEYS(NULL, "/v1/session/info/*", SESSION_RIGHTS_TO_READ),
-    ON_KEYS(NULL, "/v1/session/list", SESSION_RIGHTS_TO_READ),
-    ON_KEYS(NULL, "/v1/session/node/*", SESSION_RIGHTS_TO_READ),
+    ON_KEYS(NULL, "/v1/session/create", LEASE_RIGHTS),
+    ON_KEYS(NULL, "/v1/session/renew/*", LEASE_RIGHTS),
+    ON_KEYS(NULL, "/v1/session/destroy/*", LEASE_RIGHTS),
+    ON_KEYS(NULL, "/v1/session/info/*", LEASE_RIGHTS_TO_LOOK),
+    ON_KEYS(NULL, "/v1/session/list", LEASE_RIGHTS_TO_LOOK),
+    ON_KEYS(NULL, "/v1/session/node/*", LEASE_RIGHTS_TO_LOOK),
 
     ON_SERVICES("/v1/agent/check/pass/*", RIGHT_WRITE),
     ON_SERVICES("/v1/agent/check/warn/*", RIGHT_WRITE),

@@ -9,10 +9,11 @@
 #include "api/consul/poll.h"
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
-#include "api/consul/session_rights.h"
 #include "api/consul/tree.h"
 #include "base/clock.h"
+#include "http/lease_check.h"
 #include "http/lease_maker.h"
+#include "http/lease_rule.h"
 #include "http/topics.h"
 
 #include <endian.h>
@@ -34,7 +35,7 @@ static bool session_write(struct text *json, uint64_t lease, const char *text, s
 {
     char part[128], id[SESSION_ID_BYTES];
 
-    if (!session_text_is_one(text, text_len)) {
+    if (!lease_is_session(text, text_len)) {
         return false;
     }
     session_id_print(lease, id);
@@ -124,7 +125,7 @@ static bool waits(struct session *session, uint64_t changed)
     const struct topic_wait wait = {.topic = naming_topic(NAMING_OF_SESSIONS, ""),
                                     .after = session->stamp,
                                     .until_ms = poll->until_ms,
-                                    .rights = SESSION_RIGHTS_TO_READ,
+                                    .rights = LEASE_RIGHTS_TO_LOOK,
                                     .ended = wait_ended,
                                     .context = poll};
 
@@ -208,8 +209,7 @@ static bool is_wanted(const struct session *session, const char *text, size_t n)
 {
     return (session->node.n == 0 ||
             memmem(text, n, session->node.bytes, session->node.n) != NULL) &&
-           (session_is_master(session->request) ||
-            lease_maker_is(session->request->caller, text, n));
+           lease_rule_lists(session->loop, session->request->caller, text, n);
 }
 
 static void page_read(struct session *session, size_t from_len);
@@ -277,7 +277,7 @@ static void list_read(struct request *request)
     if (waits(session, session->stamp)) {
         return;
     }
-    if (!session_is_master(request)) {
+    if (!lease_rule_is_master(request->loop, request->caller)) {
         answer_add_filtered(request->req);
     }
     text_add_string(&session->json, "[");
@@ -314,15 +314,11 @@ static void ended(struct request *request, const struct replica_operation *opera
     }
 }
 
-static void keys_told(struct request *request, const struct replica_operation *operation)
+static void end_allowed(struct request *request)
 {
     const struct session *session = request->own;
 
-    if (operation->status != 0) {
-        ended(request, operation);
-    } else if (session_may_use(request, operation->lease)) {
-        submit(request, replica_lease_end_new(session->lease), ended);
-    }
+    submit(request, replica_lease_end_new(session->lease), ended);
 }
 
 /* ---- New sessions ---- */
@@ -388,15 +384,11 @@ static void session_create(struct request *request)
 
 /* ---- Requests ---- */
 
-static void renew_if_allowed(struct request *request, const struct replica_operation *operation)
+static void renewal_allowed(struct request *request)
 {
     const struct session *session = request->own;
 
-    if (operation->status != 0) {
-        renewed(request, operation);
-    } else if (session_may_use(request, operation->lease)) {
-        submit(request, replica_lease_new(REPLICA_LEASE_RENEW, session->lease), renewed);
-    }
+    submit(request, replica_lease_new(REPLICA_LEASE_RENEW, session->lease), renewed);
 }
 
 static void session_renew(struct request *request)
@@ -405,10 +397,8 @@ static void session_renew(struct request *request)
 
     if (session->lease == 0) {
         not_found(session);
-    } else if (session_is_master(request)) {
-        submit(request, replica_lease_new(REPLICA_LEASE_RENEW, session->lease), renewed);
     } else {
-        submit(request, replica_lease_new(REPLICA_LEASE_GET, session->lease), renew_if_allowed);
+        lease_check_one(request, (struct lease_use){.lease = session->lease}, renewal_allowed);
     }
 }
 
@@ -419,10 +409,8 @@ static void session_destroy(struct request *request)
 
     if (session->lease == 0) {
         answer_bool(request_take(request), loop, true);
-    } else if (session_is_master(request)) {
-        submit(request, replica_lease_end_new(session->lease), ended);
     } else {
-        submit(request, replica_lease_new(REPLICA_LEASE_GET, session->lease), keys_told);
+        lease_check_one(request, (struct lease_use){.lease = session->lease}, end_allowed);
     }
 }
 

@@ -2,12 +2,7 @@
 #ifndef TIERKV_API_CONSUL_SESSION_H
 #define TIERKV_API_CONSUL_SESSION_H
 
-#include "grants/grants.h"
 #include "http/loop.h"
-
-/* The caller needs one of these on some key. */
-#define SESSION_RIGHTS_TO_CHANGE (RIGHT_WRITE | RIGHT_LOCK)
-#define SESSION_RIGHTS_TO_READ   (RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK)
 
 /* `path` is what follows /v1/session/, as it was sent. */
 void session_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);

@@ -427,6 +427,13 @@ static bool keys_list(struct txn *txn)
     return true;
 }
 
+static void sessions_check(struct request *request)
+{
+    const struct txn *txn = request->own;
+
+    txn_sessions_check(request, &txn->body, txn_begin);
+}
+
 static void txn_start(h2o_req_t *req, struct loop *loop, struct txn *txn)
 {
     for (size_t i = 0; i < txn->body.n; i++) {
@@ -441,7 +448,7 @@ static void txn_start(h2o_req_t *req, struct loop *loop, struct txn *txn)
         }
     }
     txn->poll.options.index = 0;
-    txn->poll.read = txn_begin;
+    txn->poll.read = sessions_check;
     poll_ask(req, loop, &txn->poll);
 }
 

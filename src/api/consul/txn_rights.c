@@ -3,6 +3,7 @@
 
 #include "api/consul/entry.h"
 #include "http/caller.h"
+#include "http/lease_check.h"
 #include "watch/ranges.h"
 
 /* A verb needs all of its rights. A tree that is read leaves out what the caller may not see. */
@@ -53,6 +54,25 @@ bool txn_may(struct request *request, struct txn_state *state)
                                      scope_key(key->key, key->key_len));
     }
     return true;
+}
+
+void txn_sessions_check(struct request *request, const struct txn_ops *body,
+                        void (*allowed)(struct request *request))
+{
+    struct lease_use *uses = NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; i < body->n; i++) {
+        const struct txn_op *op = &body->ops[i];
+        if (op->verb != TXN_LOCK || op->lease == 0) {
+            continue;
+        }
+        if (uses == NULL) {
+            uses = h2o_mem_alloc_pool(&request->req->pool, (body->n - i) * sizeof(*uses));
+        }
+        uses[n++] = (struct lease_use){op->lease, op->key, op->key_len};
+    }
+    lease_check(request, uses, n, allowed);
 }
 
 bool txn_may_lock(struct request *request, const struct txn_state *state)

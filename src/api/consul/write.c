@@ -16,6 +16,7 @@
 #include "base/metrics.h"
 #include "http/caller.h"
 #include "http/guard_body.h"
+#include "http/lease_check.h"
 #include "watch/ranges.h"
 
 #include <inttypes.h>
@@ -327,7 +328,8 @@ static void lock_change(struct request *request)
     } else if (write->lease == 0) {
         finish(request, false);
     } else if (write->acquires) {
-        request_read(request);
+        lease_check_one(request, (struct lease_use){write->lease, request->key, request->key_len},
+                        request_read);
     } else {
         const struct command_op op = lock_op(request, COMMAND_OP_UNLOCK);
         submit(request, COMMAND_TXN, &op, 1, released);

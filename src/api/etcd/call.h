@@ -7,6 +7,7 @@
 #include "api/etcd/fetch.h"
 #include "api/etcd/shift.h"
 #include "api/etcd/txn.h"
+#include "http/lease_rule.h"
 #include "raft/replica.h"
 
 struct caller;
@@ -31,10 +32,11 @@ enum step {
 };
 
 /* Whether the caller may use a lease. */
-struct lease_check {
+struct lease_permit {
     uint64_t id;
-    bool is_found;     /* This node has the lease, or keys of it */
+    bool is_found;     /* This node has the lease, and `rule` is about it */
     bool is_confirmed; /* This node has all that the leader had */
+    struct lease_rule rule;
     enum step (*then)(struct call *call);
 };
 
@@ -81,7 +83,7 @@ struct call {
     struct span span; /* Of that */
     uint64_t compact_revision;
     const char *password_hash;
-    struct lease_check lease_check;
+    struct lease_permit lease_permit;
     bool *foreign; /* For each lease of a list: the caller does not see it */
 };
 
@@ -95,9 +97,11 @@ enum step etcd_call_again(struct call *call, enum step (*resume)(struct call *ca
 /* After call->fetch.lost: a revision that the client has named is compacted. A read of the present begins
  * `again`, a few times. */
 enum step etcd_call_lost(struct call *call, enum step (*again)(struct call *call));
-/* Goes on with `then` if the caller may write or lock all keys that this node knows of the lease. */
+/* Goes on with `then` if http/lease_rule.h lets the caller use the lease. */
 enum step etcd_call_lease_permit(struct call *call, uint64_t id,
                                  enum step (*then)(struct call *call));
+/* After that: whether the lease may get this key. False: the call has failed. */
+bool etcd_call_lease_takes(struct call *call, struct etcd_bytes key);
 enum etcd_error etcd_call_error_of_replica(int status);
 enum etcd_error etcd_call_error_of_tiers(int status);
 /* The revision that this node has applied. */

@@ -189,52 +189,23 @@ static enum step keys_ask(struct call *call, uint64_t id, enum step (*taken)(str
 
 /* ---- Who may use a lease ---- */
 
-static enum step check_begin(struct call *call);
-
-static enum step check_confirmed(struct call *call)
+/* `holds` is a result of the rule. False: the call has failed. */
+static bool rule_permit(struct call *call, bool holds)
 {
-    call->lease_check.is_confirmed = true;
-    return call->status == 0 ? check_begin(call) : fail_or(call, STEP_DONE);
-}
-
-static bool maker_permit(struct call *call, const struct tiers_row *row)
-{
-    size_t n;
-    const char *text = replica_lease_text(row->value, row->value_len, &n);
-
-    call->lease_check.is_found = true;
-    return !lease_maker_excludes(call->loop, call->caller, text, n) ||
-           permit(call, RIGHTS_ON_LEASES, scope_keys("", 0, "", 0));
-}
-
-/* A lease that does not exist passes. But this node may lag behind its beginning. */
-static enum step maker_permitted(struct call *call)
-{
-    if (call->lease_check.is_found || call->lease_check.is_confirmed) {
-        return call->lease_check.then(call);
-    }
-    call->resume = check_confirmed;
-    return STEP_CONFIRM;
-}
-
-static enum step maker_taken(struct call *call)
-{
-    return rows_take(call, maker_permit, maker_permitted);
+    return holds || permit(call, LEASE_RIGHTS, call->lease_permit.rule.lack);
 }
 
 static bool key_permit(struct call *call, const struct tiers_row *row)
 {
-    call->lease_check.is_found = true;
-    return permit(call, RIGHTS_ON_LEASES, scope_key(row->value, row->value_len));
+    return rule_permit(
+        call, lease_rule_has(&call->lease_permit.rule, scope_key(row->value, row->value_len)));
 }
 
 static enum step keys_permitted(struct call *call)
 {
-    unsigned char key[REPLICA_LEASE_KEY_BYTES];
-
-    replica_lease_key(call->lease_check.id, key);
-    return call->lease_check.is_found ? call->lease_check.then(call)
-                                      : rows_ask(call, key, sizeof(key), maker_taken);
+    return rule_permit(call, lease_rule_end(&call->lease_permit.rule))
+               ? call->lease_permit.then(call)
+               : STEP_DONE;
 }
 
 static enum step keys_permit(struct call *call)
@@ -242,16 +213,64 @@ static enum step keys_permit(struct call *call)
     return rows_take(call, key_permit, keys_permitted);
 }
 
-static enum step check_begin(struct call *call)
+static enum step lease_find(struct call *call);
+
+static enum step lease_confirmed(struct call *call)
 {
-    return keys_ask(call, call->lease_check.id, keys_permit);
+    call->lease_permit.is_confirmed = true;
+    return call->status == 0 ? lease_find(call) : fail_or(call, STEP_DONE);
+}
+
+static bool rule_begin(struct call *call, const struct tiers_row *row)
+{
+    size_t n;
+    const char *text = replica_lease_text(row->value, row->value_len, &n);
+
+    call->lease_permit.is_found = true;
+    lease_rule_begin(&call->lease_permit.rule, call->loop, call->caller, text, n);
+    return true;
+}
+
+/* This node may lag behind the beginning of a lease, or behind the key that keeps others from it. A lease that
+ * does not exist passes. */
+static enum step lease_found(struct call *call)
+{
+    const struct lease_permit *state = &call->lease_permit;
+
+    if (!state->is_confirmed &&
+        !(state->is_found && (state->rule.is_own || state->rule.is_settled))) {
+        call->resume = lease_confirmed;
+        return STEP_CONFIRM;
+    }
+    return !state->is_found || state->rule.is_settled ? state->then(call)
+                                                      : keys_ask(call, state->id, keys_permit);
+}
+
+static enum step lease_taken(struct call *call)
+{
+    return rows_take(call, rule_begin, lease_found);
+}
+
+static enum step lease_find(struct call *call)
+{
+    unsigned char key[REPLICA_LEASE_KEY_BYTES];
+
+    call->lease_permit.is_found = false;
+    replica_lease_key(call->lease_permit.id, key);
+    return rows_ask(call, key, sizeof(key), lease_taken);
 }
 
 enum step etcd_call_lease_permit(struct call *call, uint64_t id,
                                  enum step (*then)(struct call *call))
 {
-    call->lease_check = (struct lease_check){.id = id, .then = then};
-    return id_permit(call, id) ? check_begin(call) : STEP_DONE;
+    call->lease_permit = (struct lease_permit){.id = id, .then = then};
+    return id_permit(call, id) ? lease_find(call) : STEP_DONE;
+}
+
+bool etcd_call_lease_takes(struct call *call, struct etcd_bytes key)
+{
+    return !call->lease_permit.is_found ||
+           rule_permit(call, lease_rule_takes(&call->lease_permit.rule, key.at, key.n));
 }
 
 /* ---- Questions ---- */
@@ -294,7 +313,7 @@ static enum step renew_begin(struct call *call)
         return renew(call);
     }
     arena_clear(&call->work);
-    return permit(call, RIGHTS_ON_LEASES, (struct scope){.shape = SCOPE_SOME})
+    return permit(call, LEASE_RIGHTS, (struct scope){.shape = SCOPE_SOME})
                ? etcd_call_lease_permit(call, call->lease.id, renew)
                : STEP_DONE;
 }
@@ -392,7 +411,7 @@ static bool foreign_mark(struct call *call, const struct tiers_row *row)
     const uint64_t id = row->key_len > REPLICA_LEASE_KEY_BYTES ? row_id(row) : 0;
     const uint64_t *found = bsearch(&id, lease->leases, lease->n_leases, sizeof(id), ids_compare);
 
-    if (found != NULL && !caller_has(call->loop, call->caller, RIGHT_READ | RIGHTS_ON_LEASES,
+    if (found != NULL && !caller_has(call->loop, call->caller, LEASE_RIGHTS_TO_LOOK,
                                      scope_key(row->value, row->value_len))) {
         call->foreign[found - lease->leases] = true;
     }
@@ -436,9 +455,7 @@ static bool is_listed(const struct call *call, const struct tiers_row *row)
     size_t n;
     const char *text = replica_lease_text(row->value, row->value_len, &n);
 
-    return !naming_is_timer(row_id(row)) &&
-           (!lease_maker_is_other(call->caller, text, n) ||
-            caller_has(call->loop, call->caller, RIGHTS_ON_LEASES, scope_keys("", 0, "", 0)));
+    return !naming_is_timer(row_id(row)) && lease_rule_lists(call->loop, call->caller, text, n);
 }
 
 static bool lease_take(struct call *call, const struct tiers_row *row)

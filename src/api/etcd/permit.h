@@ -6,8 +6,6 @@
 #include "api/etcd/call.h"
 #include "http/caller.h"
 
-#define RIGHTS_ON_LEASES (RIGHT_WRITE | RIGHT_LOCK)
-
 /* Whether the caller has one of these rights on the whole scope. False: the call has failed, and its next step
  * is STEP_DONE. */
 bool permit(struct call *call, unsigned rights, struct scope scope);

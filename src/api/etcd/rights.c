@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define RIGHTS_TO_SEE_LEASES (RIGHT_READ | RIGHTS_ON_LEASES)
+#define RIGHTS_TO_SEE_LEASES (LEASE_RIGHTS_TO_LOOK)
 
 #define SERVER   "/etcdserverpb."
 #define ELECTION "/v3electionpb.Election/"
@@ -20,9 +20,9 @@
     X(SERVER "KV/DeleteRange", "kv/deleterange", RIGHT_WRITE)                                      \
     X(SERVER "KV/Compact", "kv/compaction", RIGHT_ADMIN)                                           \
     X(SERVER "Watch/Watch", "watch", RIGHT_WATCH)                                                  \
-    X(SERVER "Lease/LeaseKeepAlive", "lease/keepalive", RIGHTS_ON_LEASES)                          \
-    X(SERVER "Lease/LeaseGrant", "lease/grant", RIGHTS_ON_LEASES)                                  \
-    X(SERVER "Lease/LeaseRevoke", "lease/revoke", RIGHTS_ON_LEASES)                                \
+    X(SERVER "Lease/LeaseKeepAlive", "lease/keepalive", LEASE_RIGHTS)                              \
+    X(SERVER "Lease/LeaseGrant", "lease/grant", LEASE_RIGHTS)                                      \
+    X(SERVER "Lease/LeaseRevoke", "lease/revoke", LEASE_RIGHTS)                                    \
     X(SERVER "Lease/LeaseTimeToLive", "lease/timetolive", RIGHTS_TO_SEE_LEASES)                    \
     X(SERVER "Lease/LeaseLeases", "lease/leases", RIGHTS_TO_SEE_LEASES)                            \
     X("/v3lockpb.Lock/Lock", "lock/lock", RIGHT_LOCK)                                              \
@@ -51,7 +51,7 @@
 static const struct route_right json_rows[] = {
     CALLS(JSON_ROW)
     AUTH_CALLS(JSON_AUTH_ROW)
-    ROW("kv/lease/revoke", RIGHTS_ON_LEASES),
+    ROW("kv/lease/revoke", LEASE_RIGHTS),
     ROW("kv/lease/timetolive", RIGHTS_TO_SEE_LEASES),
     ROW("kv/lease/leases", RIGHTS_TO_SEE_LEASES),
     ROW("/version", RIGHTS_PUBLIC),

@@ -46,7 +46,7 @@ bool txn_permit(struct call *call)
     return true;
 }
 
-/* A key of the caller would keep the lease's owner from revoking it. */
+/* Begins again at the put whose lease was checked last. */
 enum step txn_leases_permit(struct call *call, enum step (*again)(struct call *call),
                             enum step (*then)(struct call *call))
 {
@@ -60,6 +60,9 @@ enum step txn_leases_permit(struct call *call, enum step (*again)(struct call *c
             txn->leased = op;
             return permit_is_admin(call) ? then(call)
                                          : etcd_call_lease_permit(call, (uint64_t)lease, again);
+        }
+        if (lease != 0 && !etcd_call_lease_takes(call, op->request->put.key)) {
+            return STEP_DONE;
         }
     }
     return then(call);

@@ -1,14 +1,14 @@
 /* See lease.h. Runs on the loop's thread.
  *
  * The leader measures the time of leases. So another node asks it, or redirects the client. Failure: 404
- * for a lease that is over. lease_rights.h says who may use a lease. */
+ * for a lease that is over. http/lease_rule.h says who may use a lease. */
 #include "api/native/lease.h"
 
 #include "api/native/keys.h"
-#include "api/native/lease_rights.h"
 #include "http/body.h"
 #include "http/body_fault.h"
 #include "http/forward.h"
+#include "http/lease_check.h"
 #include "http/lease_maker.h"
 #include "http/parameters.h"
 #include "http/request.h"
@@ -320,7 +320,7 @@ static void on_lease(h2o_req_t *req, struct loop *loop, uint64_t id)
         return;
     }
     if (method_is(req, "POST") || method_is(req, "DELETE")) {
-        lease_rights_check_one(request, (struct lease_use){.lease = id}, use_allowed);
+        lease_check_one(request, (struct lease_use){.lease = id}, use_allowed);
     } else {
         request_submit(request, replica_lease_new(REPLICA_LEASE_GET, id), got);
     }

@@ -11,11 +11,11 @@
 
 #include "api/native/keys.h"
 #include "api/native/lease.h"
-#include "api/native/lease_rights.h"
 #include "api/native/lock_wait.h"
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "http/base64.h"
+#include "http/lease_check.h"
 #include "http/lease_maker.h"
 #include "http/parameters.h"
 #include "http/request.h"
@@ -239,13 +239,12 @@ static void present_read(struct request *request, int status, const struct tiers
         value_answer_error(request_take(request), loop, status);
     } else if (taking->is_made) {
         char text[LEASE_MAKER_TEXT_BYTES];
-        lease_maker_sign(request->caller, LEASE_TEXT_LOCK, text);
+        lease_maker_sign(request->caller, LEASE_KIND_LOCK, text);
         request->vanished = lease_give_up;
         request_submit(request, replica_lease_set_new(taking->lease, taking->ttl_ms, text), leased);
     } else {
-        lease_rights_check_one(request,
-                               (struct lease_use){taking->lease, request->key, request->key_len},
-                               lock_submit);
+        lease_check_one(request, (struct lease_use){taking->lease, request->key, request->key_len},
+                        lock_submit);
     }
 }
 
@@ -376,8 +375,8 @@ static void lease_found(struct request *request, const struct replica_operation 
     } else if (operation->status != 0) {
         respond_replica_error(request, operation->status, true);
     } else {
-        giving->ends_lease = lease_is_of_lock(operation->lease) &&
-                             lease_rights_hold(request->loop, request->caller, operation->lease);
+        giving->ends_lease = lease_is_of_lock(operation->lease->text, operation->lease->text_len) &&
+                             lease_check_found(request->loop, request->caller, operation->lease);
         request_submit(request, release_new(request, giving->lease), released);
     }
 }

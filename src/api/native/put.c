@@ -1,9 +1,9 @@
 /* See put.h. */
 #include "api/native/put.h"
 
-#include "api/native/lease_rights.h"
 #include "api/native/past.h"
 #include "api/native/permit.h"
+#include "http/lease_check.h"
 #include "http/respond.h"
 
 /* In the request's pool. */
@@ -73,7 +73,7 @@ void put_prepare(h2o_req_t *req, struct loop *loop, const struct change *change,
     if (change->query.lease == 0) {
         lease_allowed(request);
     } else {
-        lease_rights_check_one(
-            request, (struct lease_use){change->query.lease, op->key, op->key_len}, lease_allowed);
+        lease_check_one(request, (struct lease_use){change->query.lease, op->key, op->key_len},
+                        lease_allowed);
     }
 }

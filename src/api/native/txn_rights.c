@@ -1,8 +1,8 @@
 /* See txn_rights.h. */
 #include "api/native/txn_rights.h"
 
-#include "api/native/lease_rights.h"
 #include "api/native/permit.h"
+#include "http/lease_check.h"
 
 static unsigned rights_of(enum txn_kind kind)
 {
@@ -63,5 +63,5 @@ void txn_rights_check_leases(struct request *request, const struct txn_body *bod
         return;
     }
     struct lease_use *uses = h2o_mem_alloc_pool(&request->req->pool, n * sizeof(*uses));
-    lease_rights_check(request, uses, uses_collect(body, uses), allowed);
+    lease_check(request, uses, uses_collect(body, uses), allowed);
 }

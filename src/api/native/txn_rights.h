@@ -8,7 +8,7 @@
 
 /* Checks the keys. False: the request was answered. */
 bool txn_rights_permit(struct request *request, const struct txn_body *body);
-/* Checks the leases of its puts, as lease_rights_check() does. The body must last as long as the pool. */
+/* Checks the leases of its puts, as lease_check() does. The body must last as long as the pool. */
 void txn_rights_check_leases(struct request *request, const struct txn_body *body,
                              void (*allowed)(struct request *request));
 

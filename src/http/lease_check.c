@@ -1,14 +1,11 @@
-/* See lease_rights.h. The leader is asked for the keys of one lease after the other. */
-#include "api/native/lease_rights.h"
+/* See lease_check.h. The leader is asked for one lease after the other. */
+#include "http/lease_check.h"
 
-#include "api/native/permit.h"
-#include "http/lease_maker.h"
+#include "http/lease_rule.h"
 #include "http/respond.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-#define LEASE_RIGHTS (RIGHT_WRITE | RIGHT_LOCK)
 
 /* In the request's pool. It takes the place of request->own meanwhile. */
 struct check {
@@ -17,47 +14,24 @@ struct check {
     void (*allowed)(struct request *request);
 };
 
-static struct scope scope_all(void)
-{
-    return scope_keys("", 0, "", 0);
-}
-
-static bool may_all_keys(struct loop *loop, const struct caller *caller)
-{
-    return caller_has(loop, caller, LEASE_RIGHTS, scope_all());
-}
-
-bool lease_is_of_lock(const struct replica_lease *lease)
-{
-    return h2o_memis(lease->text, lease_maker_read(lease->text, lease->text_len).kind_len,
-                     H2O_STRLIT(LEASE_TEXT_LOCK));
-}
-
-/* False: the caller lacks no right. */
-static bool lack_find(struct loop *loop, const struct caller *caller,
-                      const struct replica_lease *lease, struct scope *ret_scope)
-{
-    const bool is_session =
-        lease_maker_read(lease->text, lease->text_len).kind_len > 0 && !lease_is_of_lock(lease);
-    if (lease->more_keys || is_session ||
-        (lease->n_keys == 0 && lease_maker_excludes(loop, caller, lease->text, lease->text_len))) {
-        *ret_scope = scope_all();
-        return !may_all_keys(loop, caller);
-    }
-    for (size_t i = 0; i < lease->n_keys; i++) {
-        *ret_scope = scope_key(lease->keys[i].bytes, lease->keys[i].len);
-        if (!caller_has(loop, caller, LEASE_RIGHTS, *ret_scope)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool lease_rights_hold(struct loop *loop, const struct caller *caller,
+static bool rule_holds(struct lease_rule *rule, struct loop *loop, const struct caller *caller,
                        const struct replica_lease *lease)
 {
-    struct scope lack;
-    return !lack_find(loop, caller, lease, &lack);
+    lease_rule_begin(rule, loop, caller, lease->text, lease->text_len);
+    for (size_t i = 0; i < lease->n_keys; i++) {
+        if (!lease_rule_has(rule, scope_key(lease->keys[i].bytes, lease->keys[i].len))) {
+            return false;
+        }
+    }
+    return (!lease->more_keys || lease_rule_has(rule, scope_keys("", 0, "", 0))) &&
+           lease_rule_end(rule);
+}
+
+bool lease_check_found(struct loop *loop, const struct caller *caller,
+                       const struct replica_lease *lease)
+{
+    struct lease_rule rule;
+    return rule_holds(&rule, loop, caller, lease);
 }
 
 static bool is_bound(const struct replica_lease *lease, const struct lease_use *use)
@@ -98,15 +72,24 @@ static void lease_found(struct request *request, const struct replica_operation 
         return;
     }
     if (operation->status != 0) {
-        respond_replica_error(request, operation->status, false);
+        /* It was forwarded, so that no client needs to follow a redirect. */
+        respond_replica_error(
+            request,
+            operation->status == REPLICA_NOT_LEADER ? REPLICA_NO_LEADER : operation->status, false);
         return;
     }
-    struct scope lack;
-    if (lack_find(loop, request->caller, operation->lease, &lack) &&
-        !permit_request(request, LEASE_RIGHTS, lack)) {
+    struct lease_rule rule;
+    bool holds = rule_holds(&rule, loop, request->caller, operation->lease);
+    for (const struct lease_use *use = uses; holds && use < check->next; use++) {
+        holds = use->key == NULL || lease_rule_takes(&rule, use->key, use->key_len);
+    }
+    if (!holds) {
+        const enum verdict verdict = caller_check(loop, request->caller, LEASE_RIGHTS, rule.lack);
+        caller_refuse(request_take(request), loop,
+                      verdict == VERDICT_UNKNOWN ? verdict : VERDICT_DENIED, LEASE_RIGHTS);
         return;
     }
-    if (has_room(operation->lease, uses, (size_t)(check->next - uses))) {
+    if (rule.is_settled || has_room(operation->lease, uses, (size_t)(check->next - uses))) {
         check_continue(request);
         return;
     }
@@ -121,8 +104,11 @@ static void check_continue(struct request *request)
 {
     const struct check *check = request->own;
     if (check->next < check->end) {
-        request_submit(request, replica_lease_new(REPLICA_LEASE_GET, check->next->lease),
-                       lease_found);
+        struct replica_operation *get = replica_lease_new(REPLICA_LEASE_GET, check->next->lease);
+        if (get != NULL) {
+            get->forward = true;
+        }
+        request_submit(request, get, lease_found);
         return;
     }
     request->own = check->own;
@@ -135,10 +121,10 @@ static int uses_compare(const void *left, const void *right)
     return (a->lease > b->lease) - (a->lease < b->lease);
 }
 
-void lease_rights_check(struct request *request, struct lease_use *uses, size_t n,
-                        void (*allowed)(struct request *request))
+void lease_check(struct request *request, struct lease_use *uses, size_t n,
+                 void (*allowed)(struct request *request))
 {
-    if (n == 0 || may_all_keys(request->loop, request->caller)) {
+    if (n == 0 || lease_rule_is_master(request->loop, request->caller)) {
         allowed(request);
         return;
     }
@@ -149,10 +135,10 @@ void lease_rights_check(struct request *request, struct lease_use *uses, size_t 
     check_continue(request);
 }
 
-void lease_rights_check_one(struct request *request, struct lease_use use,
-                            void (*allowed)(struct request *request))
+void lease_check_one(struct request *request, struct lease_use use,
+                     void (*allowed)(struct request *request))
 {
     struct lease_use *copy = h2o_mem_alloc_pool(&request->req->pool, sizeof(*copy));
     *copy = use;
-    lease_rights_check(request, copy, 1, allowed);
+    lease_check(request, copy, 1, allowed);
 }
