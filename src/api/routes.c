@@ -21,6 +21,7 @@
 #include "api/ops/tiers.h"
 #include "api/rights.h"
 #include "http/api.h"
+#include "http/preferences.h"
 #include "http/respond.h"
 
 #include <string.h>
@@ -70,20 +71,50 @@ static bool is_within(const char *path, size_t length, const char *folder)
     return length >= n && memcmp(path, folder, n) == 0 && (length == n || path[n] == '/');
 }
 
-static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+static bool has_header(const h2o_req_t *req, const h2o_token_t *name)
 {
-    if (consul_has_path(path, length)) {
-        consul_endpoint(req, loop, path, length);
-        return;
+    return h2o_find_header(&req->headers, name, -1) != -1;
+}
+
+/* Whether the request is PUT FOLDER/NAME. */
+static bool puts_into(const h2o_req_t *req, const char *path, size_t length, const char *folder)
+{
+    const size_t n = strlen(folder) + 1;
+    return gate_method_is_in(req->method, "PUT") && length > n && is_within(path, length, folder) &&
+           memchr(path + n, '/', length - n) == NULL;
+}
+
+/* Only keys have an ETag, and only users and roles take a star besides. A client may rely on its
+ * condition, so no route ignores one. False: the request was answered. */
+static bool conditions_admit(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
+    if (gate_method_is_in(req->method, "GET, HEAD")) {
+        if (preferences_match_holds(req, 0)) {
+            return true;
+        }
+        respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",
+                      OUTCOME_NONE);
+        return false;
     }
-    if (etcd_has_path(path, length)) {
-        etcd_endpoint(req, loop, path, length);
-        return;
+    if (is_within(path, length, "/key") || is_within(path, length, "/txn")) {
+        return true; /* They refuse with advice of their own */
     }
-    if (length > 5 && memcmp(path, "/key/", 5) == 0 && key_wait_is_asked(req)) {
-        key_wait_endpoint(req, loop, path + 5, length - 5);
-        return;
+    const bool of_user = puts_into(req, path, length, "/users");
+    if (!has_header(req, H2O_TOKEN_IF_UNMODIFIED_SINCE) &&
+        (of_user || !has_header(req, H2O_TOKEN_IF_MATCH)) &&
+        (of_user || puts_into(req, path, length, "/roles") ||
+         !has_header(req, H2O_TOKEN_IF_NONE_MATCH))) {
+        return true;
     }
+    respond_error(req, loop, 501, "not_implemented",
+                  "this request does not support the condition in its If- header",
+                  OUTCOME_NOT_APPLIED);
+    return false;
+}
+
+/* The paths of the native API, but for that of one key. */
+static void other_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
     if (length == 4 && memcmp(path, "/key", 4) == 0 && list_is_asked(req)) {
         list_endpoint(req, loop);
         return;
@@ -134,11 +165,33 @@ static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, siz
     native_unknown(req, loop);
 }
 
+static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
+    if (consul_has_path(path, length)) {
+        consul_endpoint(req, loop, path, length);
+        return;
+    }
+    if (etcd_has_path(path, length)) {
+        etcd_endpoint(req, loop, path, length);
+        return;
+    }
+    if (length > 5 && memcmp(path, "/key/", 5) == 0) {
+        if (key_wait_is_asked(req)) {
+            key_wait_endpoint(req, loop, path + 5, length - 5);
+        } else {
+            key_endpoint(req, loop, path + 4, length - 4);
+        }
+    } else if (conditions_admit(req, loop, path, length)) {
+        other_answer(req, loop, path, length);
+    }
+}
+
 static bool error_answer(h2o_req_t *req, struct loop *loop, int status, const char *code,
                          const char *message)
 {
-    return consul_answer_error(req, loop, status, code, message) ||
-           etcd_answer_error(req, loop, status, code, message);
+    /* Only browsers get 421. The other APIs would turn it into a status of their own. */
+    return status != 421 && (consul_answer_error(req, loop, status, code, message) ||
+                             etcd_answer_error(req, loop, status, code, message));
 }
 
 const struct http_api api_routes = {.rights = rights_of,

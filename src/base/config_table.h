@@ -70,6 +70,9 @@
     X(list, http_allowed_origins, "", 0, 4096, NETWORK, MORE,                                      \
       "Origins whose web pages may use this node, such as https://ui.example; * allows all.",      \
       "Set it if a web page from another server calls the API.")                                   \
+    X(list, http_allowed_hosts, "", 0, 4096, NETWORK, MORE,                                        \
+      "More host names by which browsers may reach this node without TLS; * allows all.",          \
+      "Set it if a browser gets 421. IP addresses, localhost and the node's own names work.")      \
     X(text, tls_certificate, "", 0, 4096, SECURITY, MAIN,                                          \
       "PEM file with this node's certificate and its chain; if empty, there is no TLS.",           \
       "Set it, with tls-key, if any port is not on loopback. A changed file is read again.")       \

@@ -32,9 +32,13 @@
 #define FIELD_BYTES_MAX (1 + 3 * 10)
 
 static char term_name[] = "tierkv-term", leader_name[] = "tierkv-leader";
+static char type_options_name[] = "x-content-type-options";
+static char policy_name[] = "content-security-policy";
 static h2o_iovec_t own_names[ANSWER_FIELDS_OWN_N] = {
     [ANSWER_FIELD_TERM] = {term_name, sizeof(term_name) - 1},
     [ANSWER_FIELD_LEADER] = {leader_name, sizeof(leader_name) - 1},
+    [ANSWER_FIELD_TYPE_OPTIONS] = {type_options_name, sizeof(type_options_name) - 1},
+    [ANSWER_FIELD_POLICY] = {policy_name, sizeof(policy_name) - 1},
 };
 
 void answer_fields_add(h2o_req_t *req, enum answer_field field, const char *value, size_t n)

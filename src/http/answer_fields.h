@@ -19,12 +19,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* TierKV's own fields, which stand in every answer over either version of HTTP. */
-enum answer_field { ANSWER_FIELD_TERM, ANSWER_FIELD_LEADER, ANSWER_FIELDS_OWN_N };
+/* Fields that libh2o does not know, and that stand in every answer over either version of HTTP. */
+enum answer_field {
+    ANSWER_FIELD_TERM,
+    ANSWER_FIELD_LEADER,
+    ANSWER_FIELD_TYPE_OPTIONS,
+    ANSWER_FIELD_POLICY,
+    ANSWER_FIELDS_OWN_N
+};
 /* Keeps `value`, which must live until the head of the answer is written. */
 void answer_fields_add(h2o_req_t *req, enum answer_field field, const char *value, size_t n);
 
-#define ANSWER_FIELDS_KEPT_N   6
+#define ANSWER_FIELDS_KEPT_N   8
 #define ANSWER_FIELD_BYTES_MAX 47 /* Longer values do not go into the table */
 
 /* The table of one connection, as its client has it. All zeros at first. */

@@ -1,6 +1,7 @@
-/* See origin.h. Requests of programs have no Origin, and pass after one look-up. */
+/* See origin.h. Requests of programs have no Origin. */
 #include "http/origin.h"
 
+#include "http/host.h"
 #include "http/respond.h"
 #include "http/websocket.h"
 
@@ -85,7 +86,7 @@ bool origin_admit(h2o_req_t *req, struct loop *loop)
     char message[256];
 
     if (origin == NULL) {
-        return true;
+        return host_admit(req, loop);
     }
     header_add(req, "vary", H2O_STRLIT("origin"));
     if (is_allowed(loop->server->options.allowed_origins, *origin)) {
@@ -95,6 +96,9 @@ bool origin_admit(h2o_req_t *req, struct loop *loop)
             return true;
         }
         answer_question(req, loop);
+        return false;
+    }
+    if (!host_admit(req, loop)) {
         return false;
     }
     if ((changes_nothing(req) && !websocket_is_wanted(req)) || is_own_page(req, *origin)) {

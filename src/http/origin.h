@@ -3,7 +3,7 @@
  * With each request a browser names the origin of the page that made it. The page can read the
  * answer only if the answer allows that. But a browser sends simple writes without asking first. So
  * this file refuses writes from pages that are not allowed. It also refuses their WebSockets, whose
- * messages any page can read.
+ * messages any page can read. Unless its origin is allowed, a page must also pass host.h.
  */
 #ifndef TIERKV_HTTP_ORIGIN_H
 #define TIERKV_HTTP_ORIGIN_H

@@ -14,7 +14,7 @@
 /* Of an error message; the rest is cut off. */
 #define MESSAGE_BYTES_MAX 255
 /* Most answers have at most this number of fields, so that one allocation is enough. */
-#define FIELDS_USUAL 8
+#define FIELDS_USUAL 10
 
 const char *respond_reason(int status)
 {
@@ -45,6 +45,8 @@ const char *respond_reason(int status)
         return "Payload Too Large";
     case 415:
         return "Unsupported Media Type";
+    case 421:
+        return "Misdirected Request";
     case 429:
         return "Too Many Requests";
     case 431:
@@ -78,10 +80,20 @@ void respond_begin(h2o_req_t *req, struct loop *loop, int status)
     h2o_vector_reserve(&req->pool, &req->res.headers, FIELDS_USUAL);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CACHE_CONTROL, NULL,
                    H2O_STRLIT("no-store"));
+    /* Any answer may hold users' bytes. No browser may load them as a script, or run one in them. */
+    answer_fields_add(req, ANSWER_FIELD_TYPE_OPTIONS, H2O_STRLIT("nosniff"));
+    answer_fields_add(req, ANSWER_FIELD_POLICY, H2O_STRLIT("sandbox"));
     answer_fields_add(req, ANSWER_FIELD_TERM, loop->view.term, loop->view.term_len);
     if (loop->view.leader_len > 0) {
         answer_fields_add(req, ANSWER_FIELD_LEADER, loop->view.leader, loop->view.leader_len);
     }
+}
+
+void respond_stream(h2o_req_t *req, h2o_generator_t *generator)
+{
+    h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("x-accel-buffering"), 0, NULL,
+                          H2O_STRLIT("no"));
+    h2o_start_response(req, generator);
 }
 
 void respond_body(h2o_req_t *req, const char *body, size_t n, bool head)

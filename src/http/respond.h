@@ -13,7 +13,7 @@ enum outcome { OUTCOME_NONE, OUTCOME_NOT_APPLIED, OUTCOME_UNKNOWN };
 /* The text of a status, as in the answer's first line. */
 const char *respond_reason(int status);
 
-/* Sets the status, the leader and the term. */
+/* Sets the status, and the headers of every answer. */
 void respond_begin(h2o_req_t *req, struct loop *loop, int status);
 /* Sends a JSON text, which is copied. */
 void respond_json(h2o_req_t *req, struct loop *loop, int status, const char *text, size_t n);
@@ -31,6 +31,8 @@ void respond_redirect(h2o_req_t *req, struct loop *loop);
  * unknown. */
 void respond_redirect_begun(h2o_req_t *req, struct loop *loop);
 void respond_replica_error(struct request *request, int error, bool write);
+/* Starts a body of unknown length, and tells proxies to pass each piece on at once. */
+void respond_stream(h2o_req_t *req, h2o_generator_t *generator);
 /* Sends a body that lives as long as the request's pool; NULL if there is none (HEAD). */
 void respond_body(h2o_req_t *req, const char *body, size_t n, bool head);
 

@@ -27,7 +27,7 @@ struct http_server;
 
 struct http_server_options {
     const char *listen; /* host:port; IPv6 addresses in brackets; port 0: the system chooses */
-    const char *second_listen; /* Serves the same; read only at the start. NULL or empty: none */
+    const char *second_listen; /* Serves the same; borrowed. NULL or empty: none */
     const char *etcd_listen;   /* For gRPC and HTTP/1, in the same form; NULL or empty: none */
     unsigned loops;            /* Threads; at least 1 */
     uint32_t connections_max;  /* Over all loops; more get 503 */
@@ -46,6 +46,9 @@ struct http_server_options {
     const char *name;                /* Of this node, for answers */
     const char *datacenter;          /* For Consul's clients; borrowed */
     const char *allowed_origins;     /* Of web pages, separated by commas. "*": any; NULL: none */
+    const char *allowed_hosts;       /* For browsers, in the same form; borrowed */
+    const char *address;             /* The host:port that clients are told; borrowed, or NULL */
+    const char *etcd_address;        /* The same for etcd_listen */
     const struct http_api *api;      /* Answers the requests: api/routes.h */
     const struct grpc_api *grpc_api; /* Answers calls of gRPC; NULL: there are no methods */
     struct tls *tls;                 /* Borrowed; NULL: no port has TLS */

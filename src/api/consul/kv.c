@@ -6,6 +6,7 @@
 #include "api/consul/poll.h"
 #include "http/respond.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct get {
@@ -19,7 +20,7 @@ static void record_release(void *pointer)
     tiers_record_release(*(const struct tiers_record **)pointer);
 }
 
-/* Sends the value from the record's memory. Pages that browsers show must not run scripts from it. */
+/* Sends the value from the record's memory. */
 static void raw_send(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
     const struct tiers_record **hook =
@@ -29,10 +30,6 @@ static void raw_send(h2o_req_t *req, struct loop *loop, const struct tiers_recor
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("text/plain"));
-    h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("x-content-type-options"), 0,
-                          NULL, H2O_STRLIT("nosniff"));
-    h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("content-security-policy"), 0,
-                          NULL, H2O_STRLIT("sandbox"));
     respond_body(req, tiers_record_value(record), record->value_len, false);
 }
 
@@ -149,6 +146,19 @@ static bool method_is(const h2o_req_t *req, const char *name)
     return h2o_memis(req->method.base, req->method.len, name, strlen(name));
 }
 
+/* Consul ignores unknown parameters. But who sends one of the native API relies on its effect. */
+static const char *native_parameter(const h2o_req_t *req)
+{
+    static const char *const names[] = {"ttl", "lease", "dry_run", "locked", "from", "revision"};
+
+    for (size_t i = 0; req->query_at != SIZE_MAX && i < sizeof(names) / sizeof(names[0]); i++) {
+        if (query_has(req, names[i])) {
+            return names[i];
+        }
+    }
+    return NULL;
+}
+
 void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
     char *bytes = h2o_mem_alloc_pool(&req->pool, length + 1);
@@ -157,9 +167,15 @@ void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t len
     bool gets = method_is(req, "GET");
     bool lists = gets && (query_has(req, "recurse") || query_has(req, "keys"));
     bool deletes = method_is(req, "DELETE");
+    const char *native = native_parameter(req);
 
     if (!gets && !deletes && !method_is(req, "PUT")) {
         answer_not_allowed(req, loop, "GET,PUT,DELETE");
+    } else if (native != NULL) {
+        char text[96];
+        snprintf(text, sizeof(text), "Consul's API has no parameter %s: use it with /key/KEY",
+                 native);
+        answer_text(req, loop, 400, text);
     } else if (decoded < 0) {
         answer_text(req, loop, 400, "Invalid URL escape in key name");
     } else if (decoded > TIERS_KEY_BYTES_MAX) {

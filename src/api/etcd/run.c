@@ -77,7 +77,7 @@ static void send_stream(h2o_req_t *req, const struct text *text)
     static h2o_generator_t generator;
     h2o_iovec_t piece = {.base = text->bytes, .len = text->n};
 
-    h2o_start_response(req, &generator);
+    respond_stream(req, &generator);
     h2o_send(req, &piece, 1, H2O_SEND_STATE_FINAL);
 }
 

@@ -181,7 +181,7 @@ static void stream_begin(struct stream *stream)
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
     stream->generator.proceed = message_sent;
-    h2o_start_response(req, &stream->generator);
+    respond_stream(req, &stream->generator);
     stream->answers = true;
     watches_go_on(&stream->watches);
 }

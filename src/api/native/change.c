@@ -7,10 +7,10 @@
 #include "base/utf8.h"
 #include "http/caller.h"
 #include "http/json_text.h"
+#include "http/preferences.h"
 #include "http/respond.h"
 #include "security/token.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -163,24 +163,6 @@ static bool author_read(h2o_req_t *req, struct loop *loop, struct change *change
     return true;
 }
 
-/* Reads an ETag of ours: "12", or 12 as people type it. */
-static bool etag_read(h2o_iovec_t etag, uint64_t *ret_revision)
-{
-    char text[24];
-
-    if (etag.len >= 2 && etag.base[0] == '"' && etag.base[etag.len - 1] == '"') {
-        etag = h2o_iovec_init(etag.base + 1, etag.len - 2);
-    }
-    if (etag.len == 0 || etag.len >= sizeof(text)) {
-        return false;
-    }
-    memcpy(text, etag.base, etag.len);
-    text[etag.len] = '\0';
-    errno = 0;
-    *ret_revision = strtoull(text, NULL, 10);
-    return strspn(text, "0123456789") == etag.len && errno == 0;
-}
-
 /* Adds the guard of If-Match, or of If-None-Match. What is not understood is refused: If-None-Match
  * would hold for every unknown ETag, and the write would replace what the client wants to keep. A list
  * of ETags would need more than one guard, and nobody sends one for a write. */
@@ -189,23 +171,18 @@ static bool condition_read(h2o_req_t *req, const h2o_token_t *token, const char 
 {
     bool must_match = token == H2O_TOKEN_IF_MATCH;
     ssize_t i = h2o_find_header(&req->headers, token, -1);
-    uint64_t revision = 0;
+    struct etag etag;
 
     if (i == -1) {
         return true;
     }
-    h2o_iovec_t value = req->headers.entries[i].value;
-    bool any = h2o_memis(value.base, value.len, H2O_STRLIT("*"));
-    if (!any) {
-        /* A proxy that packs answers makes ETags weak. By RFC 9110 those never fit If-Match. */
-        bool weak = value.len > 2 && memcmp(value.base, "W/", 2) == 0;
-        if (!etag_read(weak ? h2o_iovec_init(value.base + 2, value.len - 2) : value, &revision)) {
-            return false;
-        }
-        revision = weak && must_match ? UINT64_MAX : revision;
+    if (!preferences_etag_read(req->headers.entries[i].value, &etag)) {
+        return false;
     }
+    /* A proxy that packs answers makes ETags weak. By RFC 9110 those never fit If-Match. */
     guard_add(change, key, key_len, COMMAND_MOD_REVISION,
-              must_match != any ? COMMAND_EQUAL : COMMAND_NOT_EQUAL, revision);
+              must_match != etag.is_any ? COMMAND_EQUAL : COMMAND_NOT_EQUAL,
+              etag.is_weak && must_match ? UINT64_MAX : etag.revision);
     return h2o_find_header(&req->headers, token, i) == -1;
 }
 

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "http/forward.h"
 #include "http/parameters.h"
+#include "http/preferences.h"
 #include "http/request.h"
 #include "http/respond.h"
 #include "http/watching.h"
@@ -262,19 +263,6 @@ bool key_wait_is_asked(const h2o_req_t *req)
     return false;
 }
 
-/* The revision in If-None-Match, which counts if `after` is not given. */
-static uint64_t etag_read(const h2o_req_t *req)
-{
-    ssize_t i = h2o_find_header(&req->headers, H2O_TOKEN_IF_NONE_MATCH, -1);
-    char text[24] = "";
-
-    if (i != -1 && req->headers.entries[i].value.len < sizeof(text) &&
-        req->headers.entries[i].value.len > 2) {
-        memcpy(text, req->headers.entries[i].value.base + 1, req->headers.entries[i].value.len - 2);
-    }
-    return strtoull(text, NULL, 10);
-}
-
 static bool query_parse(h2o_req_t *req, struct loop *loop, struct key_wait *wait)
 {
 #define MEMBER(name) offsetof(struct key_wait, name)
@@ -300,7 +288,7 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct key_wait *wait
     }
     wait->query.stale_bounded = (given & 2) != 0;
     if ((given & 4) == 0) {
-        wait->after = etag_read(req);
+        wait->after = preferences_newest(req);
     }
     return true;
 }
@@ -309,7 +297,6 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
 {
     struct key_wait *wait = h2o_mem_alloc_pool(&req->pool, sizeof(*wait));
     const char *key;
-    ssize_t accept = h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT, -1);
 
     memset(wait, 0, sizeof(*wait));
     wait->wait_ms = WAIT_MS;
@@ -322,10 +309,7 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
     }
     memcpy(wait->key, key, wait->key_len);
     wait->head = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
-    wait->query.raw |=
-        accept != -1 &&
-        h2o_strstr(req->headers.entries[accept].value.base, req->headers.entries[accept].value.len,
-                   H2O_STRLIT("application/octet-stream")) != SIZE_MAX;
+    wait->query.raw = wait->query.raw || preferences_choose(req, "application/octet-stream");
     wait->until_ms = clock_now_ms() + wait->wait_ms;
     key_ask(req, loop, wait);
 }

@@ -11,6 +11,7 @@
 #include "http/body.h"
 #include "http/forward.h"
 #include "http/guard_body.h"
+#include "http/preferences.h"
 #include "http/query.h"
 #include "http/respond.h"
 
@@ -429,7 +430,6 @@ static void on_key(h2o_req_t *req, struct loop *loop, const char *path, size_t p
     struct uri_query query;
     const char *key;
     size_t key_len;
-    ssize_t accept;
 
     if (!key_decode(req, loop, path, path_len, &key, &key_len)) {
         return;
@@ -438,12 +438,7 @@ static void on_key(h2o_req_t *req, struct loop *loop, const char *path, size_t p
         if (!query_read_key(req, loop, &query)) {
             return;
         }
-        accept = h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT, -1);
-        if (accept != -1 && h2o_strstr(req->headers.entries[accept].value.base,
-                                       req->headers.entries[accept].value.len,
-                                       H2O_STRLIT("application/octet-stream")) != SIZE_MAX) {
-            query.raw = true;
-        }
+        query.raw = query.raw || preferences_choose(req, "application/octet-stream");
         key_get(req, loop, &query, key, key_len);
     } else if (method_is(req, "PUT")) {
         key_put(req, loop, key, key_len);

@@ -15,6 +15,7 @@
 #include "base/metrics.h"
 #include "http/buffers.h"
 #include "http/json_stream.h"
+#include "http/preferences.h"
 #include "http/respond.h"
 
 #include <assert.h>
@@ -51,21 +52,6 @@ void value_answer_add_etag(h2o_req_t *req, uint64_t revision)
 
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_ETAG, NULL, text,
                    etag_write(text, revision));
-}
-
-/* Whether the client already has this value, by If-None-Match. */
-static bool is_held(const h2o_req_t *req, uint64_t revision)
-{
-    char etag[ETAG_BYTES];
-
-    for (ssize_t i = -1; (i = h2o_find_header(&req->headers, H2O_TOKEN_IF_NONE_MATCH, i)) != -1;) {
-        h2o_iovec_t list = req->headers.entries[i].value;
-        if (h2o_memis(list.base, list.len, H2O_STRLIT("*")) ||
-            h2o_strstr(list.base, list.len, etag, etag_write(etag, revision)) != SIZE_MAX) {
-            return true;
-        }
-    }
-    return false;
 }
 
 void value_answer_add_age(h2o_req_t *req, struct loop *loop)
@@ -338,7 +324,16 @@ void value_answer_error(h2o_req_t *req, struct loop *loop, int status)
 void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
                   const char *key, size_t key_len, int status, const struct tiers_record *record)
 {
-    if (status == 0 && is_held(req, tiers_record_meta(record)->mod_revision)) {
+    const uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
+
+    if (status == 0 && !preferences_match_holds(req, revision)) {
+        tiers_record_release(record);
+        value_answer_add_etag(req, revision);
+        respond_error(req, loop, 412, "changed", "the key has another revision: see the ETag",
+                      OUTCOME_NONE);
+        return;
+    }
+    if (status == 0 && preferences_has(req, revision)) {
         req->res.status = 304; /* The same header fields as for 200, but no body */
         head = true;
     }

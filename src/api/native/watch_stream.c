@@ -11,6 +11,7 @@
 #include "api/native/watch_state.h"
 #include "api/native/watch_text.h"
 #include "base/clock.h"
+#include "http/preferences.h"
 #include "http/respond.h"
 
 #include <inttypes.h>
@@ -182,7 +183,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     }
     stream->generator.proceed = stream_proceed;
     fields_send(waiter->req, waiter->loop);
-    h2o_start_response(waiter->req, &stream->generator);
+    respond_stream(waiter->req, &stream->generator);
     return true;
 }
 
@@ -247,11 +248,7 @@ static void state_read(void *owner, int status, struct watch_page *page)
 
 bool stream_is_wanted(const h2o_req_t *req)
 {
-    ssize_t i = h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT, -1);
-
-    return i != -1 &&
-           h2o_strstr(req->headers.entries[i].value.base, req->headers.entries[i].value.len,
-                      H2O_STRLIT("text/event-stream")) != SIZE_MAX;
+    return preferences_choose(req, "text/event-stream");
 }
 
 void stream_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys, uint64_t after,

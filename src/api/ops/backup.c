@@ -89,7 +89,7 @@ static void answer_begin(struct download *download)
                    H2O_STRLIT("application/octet-stream"));
     h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("content-disposition"), 0, NULL,
                           h2o_strdup(&req->pool, name, (size_t)n).base, (size_t)n);
-    h2o_start_response(req, &download->generator);
+    respond_stream(req, &download->generator);
 }
 
 /* Sends the next piece if there is one. The request may be gone afterwards. */

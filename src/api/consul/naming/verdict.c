@@ -5,6 +5,7 @@
 #include "api/consul/naming/render.h"
 #include "api/consul/naming/writes.h"
 #include "api/consul/poll.h"
+#include "http/preferences.h"
 #include "naming/registry.h"
 #include "security/services.h"
 
@@ -33,13 +34,16 @@ static bool instance_judge(void *context, const struct naming_match *match)
     return true;
 }
 
+/* As in Consul, text/plain must come first: many clients of JSON name it, too. */
 static bool wants_text(h2o_req_t *req)
 {
     const h2o_iovec_t format = query_value(req, "format");
     const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT, -1);
     const h2o_iovec_t *accept = at >= 0 ? &req->headers.entries[at].value : NULL;
     return h2o_memis(format.base, format.len, H2O_STRLIT("text")) ||
-           (accept != NULL && h2o_strstr(accept->base, accept->len, H2O_STRLIT("text/plain")) == 0);
+           (accept != NULL &&
+            h2o_strstr(accept->base, accept->len, H2O_STRLIT("text/plain")) == 0 &&
+            preferences_choose(req, "text/plain"));
 }
 
 static void json_send(h2o_req_t *req, struct loop *loop, int status, struct text *json)

@@ -1,0 +1,196 @@
+/* What a real node does with the headers of browsers, caches and proxies, and what it tells them. The tests share
+ * one node. */
+#include "lib/consul.h"
+#include "lib/rights.h"
+#include "lib/wire.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static char etag[32]; /* Of the key k */
+
+/* In `header`, which may be NULL, @ stands for the ETag of k. */
+static void expect(const char *method, const char *path, const char *header, long status,
+                   const char *body_start)
+{
+    const char *mark = header != NULL ? strchr(header, '@') : NULL;
+    char filled[160];
+    struct http_answer answer;
+
+    if (mark != NULL) {
+        snprintf(filled, sizeof(filled), "%.*s%s%s", (int)(mark - header), header, etag, mark + 1);
+    }
+    http_run(&(struct http_request){.method = method,
+                                    .address = consul_address(),
+                                    .path = path,
+                                    .headers = {mark != NULL ? filled : header}},
+             &answer);
+    if (answer.status != status ||
+        (*body_start != '\0' && strncmp(answer.body, body_start, strlen(body_start)) != 0)) {
+        fail_msg("%s %s, %s: %ld %s", method, path, header, answer.status, answer.body);
+    }
+    http_free(&answer);
+}
+
+static void a_read_keeps_to_if_match(void **state)
+{
+    static const char *const paths[] = {"/key/k", "/key/k?raw", "/key/k?meta&level=consistent",
+                                        "/key/k?after=0"};
+
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        expect("GET", paths[i], "If-Match: \"999\"", 412, "{\"error\":{\"code\":\"changed\"");
+        expect("GET", paths[i], "If-Match: W/@", 412, "");
+        expect("GET", paths[i], "If-Match: \"a,b\", @", 200, "");
+        expect("GET", paths[i], "If-Match: *", 200, "");
+    }
+    expect("GET", "/key/absent", "If-Match: @", 404, "");
+    expect("GET", "/key?prefix=", "If-Match: @", 412, "");
+    expect("GET", "/history/k", "If-Match: *", 200, "");
+}
+
+/* A proxy that compresses makes ETags weak. */
+static void a_wait_begins_after_any_form_of_an_etag(void **state)
+{
+    static const char *const forms[] = {"If-None-Match: W/@", "If-None-Match: \"0\", @"};
+
+    for (size_t i = 0; i < 2; i++) {
+        expect("GET", "/key/k", forms[i], 304, "");
+        struct http_answer answer;
+        char header[96];
+        snprintf(header, sizeof(header), "%.*s%s", (int)strlen(forms[i]) - 1, forms[i], etag);
+        const uint64_t began_ms = clock_now_ms();
+        http_run(&(struct http_request){.address = consul_address(),
+                                        .path = "/key/k?wait=100ms",
+                                        .headers = {header}},
+                 &answer);
+        assert_int_equal(answer.status, 304);
+        assert_true(clock_now_ms() - began_ms >= 90);
+        http_free(&answer);
+    }
+}
+
+static void no_write_ignores_a_condition(void **state)
+{
+    expect("POST", "/lock/l", "If-Match: \"1\"", 501, "");
+    expect("DELETE", "/lease/1", "If-None-Match: *", 501, "");
+    expect("PUT", "/roles/r", "If-Match: *", 501, "");
+    expect("PUT", "/users/u", "If-Unmodified-Since: Sat, 29 Oct 1994 19:43:31 GMT", 501, "");
+    expect("PUT", "/users/u/roles/root", "If-None-Match: *", 501, "");
+    expect("PUT", "/users/u", "If-Match: *", 404, "");
+}
+
+static void the_weights_in_accept_choose_the_form(void **state)
+{
+    static const char *const raw[] = {"Accept: Application/Octet-Stream",
+                                      "Accept: application/json, application/octet-stream",
+                                      "Accept: */*;q=.2, application/octet-stream ; q=0.25",
+                                      "Accept: application/json;q=0, application/*"};
+    static const char *const json[] = {
+        "Accept: application/octet-stream;q=0",
+        "Accept: application/octet-stream;x=\"a,b\";Q=0.000, */*",
+        "Accept: application/octet-stream;q=0.9, application/json;q=1.0",
+        "Accept: application/octet-stream-2, text/html"};
+
+    for (size_t i = 0; i < 8; i++) {
+        const char *path = i % 2 ? "/key/k" : "/key/k?after=0";
+        expect("GET", path, raw[i / 2], 200, "value");
+        expect("GET", path, json[i / 2], 200, "{\"k\":");
+    }
+    expect("GET", "/watch?key=k&wait=1ms", "Accept: text/event-stream;q=0", 200, "{");
+}
+
+static void the_api_of_consul_refuses_native_parameters(void **state)
+{
+    expect("PUT", "/v1/kv/new?ttl=1s", NULL, 400, "Consul's API has no parameter ttl");
+    expect("PUT", "/v1/kv/new?lease=1", NULL, 400, "");
+    expect("DELETE", "/v1/kv/k?dry_run", NULL, 400, "");
+    expect("GET", "/v1/kv/k?revision=1", NULL, 400, "");
+    expect("GET", "/v1/kv/k?raw&unknown=1", NULL, 200, "value");
+    expect("GET", "/key/new", NULL, 404, "");
+}
+
+/* By HTTP/1.0, as nginx asks. */
+static void streams_tell_proxies_not_to_buffer_them(void **state)
+{
+    static const char *const streams[][2] = {
+        {"GET /watch?key=k", ""},
+        {"GET /backup", ""},
+        {"POST /v3/watch", "{\"create_request\":{\"key\":\"aw==\"}}"},
+        {"POST /v3/lease/keepalive", "{\"ID\":1}"}};
+
+    for (size_t i = 0; i < sizeof(streams) / sizeof(streams[0]); i++) {
+        char request[256];
+        const int n =
+            snprintf(request, sizeof(request),
+                     "%s HTTP/1.0\r\nAccept: text/event-stream\r\nContent-Length: %zu\r\n\r\n%s",
+                     streams[i][0], strlen(streams[i][1]), streams[i][1]);
+        const int fd = wire_connect(consul_address());
+        assert_true(wire_write(fd, request, (size_t)n));
+        char head[1024] = "";
+        for (size_t at = 0; at + 1 < sizeof(head) && strstr(head, "\r\n\r\n") == NULL; at++) {
+            assert_int_equal(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, HTTP_TIMEOUT_MS),
+                             1);
+            assert_int_equal(read(fd, head + at, 1), 1);
+        }
+        assert_non_null(strstr(head, "x-accel-buffering: no\r\n"));
+        assert_non_null(strstr(head, "x-content-type-options: nosniff\r\n"));
+        close(fd);
+    }
+}
+
+static long browser_status(const struct cluster *cluster, const char *token, const char *host)
+{
+    return rights_status(token, (struct http_request){.address = cluster_address(cluster, 0),
+                                                      .path = "/whoami",
+                                                      .headers = {host, "Accept-Language: de"}});
+}
+
+/* The last test: it adds users. */
+static void with_users_hosts_are_checked_only_if_some_are_named(void **state)
+{
+    static struct rights rights, named_rights;
+    struct cluster *named =
+        cluster_start(1, (const char *const[]){"--http-allowed-hosts=kv.example", NULL});
+
+    assert_int_equal(browser_status(consul_cluster, NULL, "Host: kv.example"), 421);
+    rights_open(&rights, consul_address());
+    assert_int_equal(browser_status(consul_cluster, rights.root, "Host: kv.example"), 200);
+    cluster_wait_leader(named);
+    rights_open(&named_rights, cluster_address(named, 0));
+    assert_int_equal(browser_status(named, named_rights.root, "Host: kv.example"), 200);
+    assert_int_equal(browser_status(named, named_rights.root, "Host: other.example"), 421);
+    cluster_stop(named);
+}
+
+static int start(void **state)
+{
+    consul_cluster = cluster_start(1, NULL);
+    consul_wait_open();
+    consul_expect("PUT", "/v1/kv/k", "value", 200, "true");
+    struct http_answer answer = consul_ask("GET", "/key/k", NULL);
+    snprintf(etag, sizeof(etag), "%s", http_header(&answer, "ETag"));
+    http_free(&answer);
+    return 0;
+}
+
+static int stop(void **state)
+{
+    cluster_stop(consul_cluster);
+    return 0;
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_read_keeps_to_if_match),
+        cmocka_unit_test(a_wait_begins_after_any_form_of_an_etag),
+        cmocka_unit_test(no_write_ignores_a_condition),
+        cmocka_unit_test(the_weights_in_accept_choose_the_form),
+        cmocka_unit_test(the_api_of_consul_refuses_native_parameters),
+        cmocka_unit_test(streams_tell_proxies_not_to_buffer_them),
+        cmocka_unit_test(with_users_hosts_are_checked_only_if_some_are_named),
+    };
+    return cmocka_run_group_tests(tests, start, stop);
+}
