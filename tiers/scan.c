@@ -15,6 +15,8 @@ static int rows_visit(struct rows *rows, const void *to, size_t to_len,
 {
     const struct row *row = NULL;
     int error = 0;
+    rows->to = to;
+    rows->to_len = to_len;
     while ((error = rows_next(rows, &row)) == 0 && !rows_is_past(row, to, to_len)) {
         struct tiers_row found;
         rows_describe(row, &found);

@@ -81,8 +81,11 @@
 #define COMMAND_OPS_MAX          4096 /* A transaction has as many changes, and as many guards */
 #define COMMAND_REQUEST_BYTES    16
 #define COMMAND_AUTHOR_BYTES_MAX 64
-#define COMMAND_RANGE_KEYS_MAX   65536 /* That one operation can delete or guard */
 #define COMMAND_LEASE_TEXT_MAX   4096
+/* Keys in one range. From level 2 on, also those that all ranges and leases of a command delete together */
+#define COMMAND_RANGE_KEYS_MAX 65536
+/* From level 2 on: keys in all ranges of a command */
+#define COMMAND_SCANNED_KEYS_MAX 262144
 
 enum command_type {
     COMMAND_WRITE = 1,         /* Puts and deletes of user keys: atomic, with one revision */
@@ -101,7 +104,8 @@ enum command_type {
     COMMAND_NAMING = 13,  /* Changes services, their nodes and checks: all steps, or none */
     COMMAND_GRANT = 14,   /* Changes users and roles */
 };
-#define COMMAND_LEVEL_NOW 1
+/* Level 2 has no command of its own. It limits the work of an entry: see state/store.h. */
+#define COMMAND_LEVEL_NOW 2
 
 enum command_op_type {
     COMMAND_OP_PUT = 1,

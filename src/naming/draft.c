@@ -44,7 +44,8 @@ static void change_make(struct naming_draft *draft, const struct naming_item *be
                         const struct naming_item *after)
 {
     const struct naming_item *copy = NULL;
-    if (draft->failed || !changes_reserve(draft) ||
+    draft->is_too_large = draft->changes_max != 0 && draft->n_changes == draft->changes_max;
+    if (draft->failed || draft->is_too_large || !changes_reserve(draft) ||
         (after != NULL && (copy = naming_item_copy(after)) == NULL)) {
         draft->failed = true;
         return;

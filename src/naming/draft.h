@@ -60,10 +60,12 @@ struct naming_draft {
     uint64_t revision;                    /* For items that change */
     uint64_t (*timer_new)(void *context); /* The id for a lease; 0: failed */
     void *context;
+    size_t changes_max; /* More make the draft fail; 0: no limit */
 
     struct naming_change *changes; /* In their order */
     size_t n_changes, capacity;
-    bool failed; /* No memory or no timer: the draft may only be freed */
+    bool failed; /* No memory, no timer or too many changes: the draft may only be freed */
+    bool is_too_large;
 };
 
 /* The item is from naming_item_decode(). If a bond's node lacks the check, the node that the bond's

@@ -441,6 +441,23 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
     }
 }
 
+void leases_postponed(struct replica *replica, const struct replica_operation *write)
+{
+    const struct leases *leases = &replica->leases;
+    struct command_view command;
+    struct command_op op;
+    if (leases->entries == NULL ||
+        command_decode(write->command, write->command_bytes, &command) != 0 ||
+        command.type != COMMAND_LEASE_END) {
+        return;
+    }
+    command_view_next(&command, &op);
+    struct leases_entry *entry = entry_find(leases, command_id_decode(op.key));
+    if (entry->id != 0 && entry->ending) {
+        entry->ends_ms = leases->clock_ms + END_AGAIN_MS;
+    }
+}
+
 void leases_forget(struct replica *replica, int status)
 {
     struct leases *leases = &replica->leases;

@@ -53,6 +53,8 @@ void leases_turn(struct replica *replica);
 void leases_take(struct replica *replica, struct replica_operation *operation);
 /* For state_observers.lease. */
 void leases_changed(struct replica *replica, const struct state_lease *lease);
+/* An entry has postponed this write. If it ends a lease, that end is not proposed a second time. */
+void leases_postponed(struct replica *replica, const struct replica_operation *write);
 /* Forgets everything: this node does not lead, or ends. Waiting renewals return with the status. */
 void leases_forget(struct replica *replica, int status);
 

@@ -3,7 +3,10 @@
  *
  * Each batch of operations keeps the index and term of its entry until exactly that entry is
  * applied. After a loss of leadership the operations return at once with an unknown outcome: a
- * later leader may still commit them. */
+ * later leader may still commit them.
+ *
+ * A command that its entry has postponed waits behind the pending writes. So many expensive commands
+ * hold up other writes for one entry at a time. */
 #include "raft/propose.h"
 
 #include "raft/operation.h"
@@ -271,6 +274,11 @@ int propose_apply(struct replica *replica, raft_index index, raft_term term,
                        payload->len);
     for (size_t i = 0; i < batch->n; i++) {
         struct replica_operation *operation = batch->operations[i];
+        if (results[i].status == STATE_POSTPONED) {
+            leases_postponed(replica, operation);
+            propose_take(replica, operation);
+            continue;
+        }
         operation->index = index;
         int status = operation_result(operation, &results[i]);
         if (operation->wait_ms == 0 || !locks_result(replica, operation, status)) {

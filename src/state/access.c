@@ -67,6 +67,7 @@ int access_apply(struct access *access, struct command_view command,
         command_view_next(&command, &op);
     }
     struct grants *after;
+    access->store->entry_work += access->grants->users.n / 4; /* A change copies all of them */
     const int refusal = grants_change_apply(access->grants, op.value, op.value_len, &after);
     if (refusal == GRANTS_NO_MEMORY) {
         return TIERS_NO_MEMORY;

@@ -25,7 +25,8 @@
 #define LEVEL_KEY     "level"
 #define COMPACTED_KEY "compacted"
 /* Revisions that a reset of the cluster leaves out */
-#define RESET_LEAP 1000000
+#define RESET_LEAP      1000000
+#define LEVEL_OF_LIMITS 2
 
 struct state {
     struct store store;
@@ -81,6 +82,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
     int error = state->decompressor != NULL
                     ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
                     : TIERS_NO_MEMORY;
+    state->store.has_limits = state->level >= LEVEL_OF_LIMITS;
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
     error = error == 0 ? access_open(&state->access, &state->store) : error;
     if (error == 0) {
@@ -240,12 +242,16 @@ static int apply_once(struct state *state, const struct command_view *command,
         state->is_repeated = true;
         return requests_copy(first, ret_result);
     }
+    if (command->type != COMMAND_TXN && store_entry_is_full(&state->store)) {
+        ret_result->status = STATE_POSTPONED;
+        return 0;
+    }
     int error = command->type == COMMAND_NAMING ? names_apply(&state->names, *command, ret_result)
                 : command->type == COMMAND_GRANT
                     ? access_apply(&state->access, *command, ret_result)
                     : txn_apply(&state->store, *command, ret_result);
     ret_result->revision = state->store.revision;
-    return error == 0 && request != NULL
+    return error == 0 && request != NULL && ret_result->status != STATE_POSTPONED
                ? requests_add(&state->requests, state->index, command->time_ms, request, ret_result)
                : error;
 }
@@ -254,6 +260,10 @@ static int apply_lease(struct state *state, struct command_view *command, int *r
 {
     struct state_lease lease = {0};
     int error = 0;
+    if (command->type == COMMAND_LEASE_END && store_entry_is_full(&state->store)) {
+        *ret_status = STATE_POSTPONED;
+        return 0;
+    }
     for (size_t i = 0; i < command->n_ops && error == 0; i++) {
         struct command_op op;
         command_view_next(command, &op);
@@ -327,6 +337,7 @@ static int apply_level(struct state *state, struct command_view *command)
         return TIERS_VERSION;
     }
     state->level = level;
+    state->store.has_limits = level >= LEVEL_OF_LIMITS;
     state->members_changed = true;
     return store_row_put(&state->store, LEVEL_KEY, strlen(LEVEL_KEY), op.key, op.key_len);
 }
@@ -488,6 +499,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 
     state->members_changed = false;
     state->index = index;
+    store_entry(&state->store);
     names_begin(&state->names, index);
     effects_begin(&state->effects, view);
     tiers_apply_begin(state->store.tiers, index);

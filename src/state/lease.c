@@ -190,10 +190,15 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
                      &(struct key_each){.visit = visit, .context = context});
 }
 
+struct ending {
+    struct store_keys keys;
+    size_t n_max;
+};
+
 static int key_collect(void *context, const void *key, size_t key_len)
 {
-    struct store_keys *keys = context;
-    return keys->n == COMMAND_RANGE_KEYS_MAX ? 1 : store_keys_add(keys, key, key_len);
+    struct ending *ending = context;
+    return ending->keys.n == ending->n_max ? 1 : store_keys_add(&ending->keys, key, key_len);
 }
 
 /* Ends what the lease claims of a key. */
@@ -224,7 +229,8 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
 int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, int *ret_status)
 {
     struct state_lease lease;
-    struct store_keys keys = {0};
+    struct ending ending = {.n_max =
+                                COMMAND_RANGE_KEYS_MAX - (store->has_limits ? store->n_ended : 0)};
     unsigned char text[COMMAND_LEASE_TEXT_MAX];
     int error = lease_get(store, id, &lease, text);
     *ret_status = 0;
@@ -242,14 +248,16 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
     if (error != 0) {
         return error;
     }
-    int more = lease_keys(store, id, key_collect, &keys);
+    int more = lease_keys(store, id, key_collect, &ending);
+    store->n_ended += ending.keys.n;
+    store->entry_work += ending.keys.n;
     error = more < 0 ? more : 0;
-    for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {
+    for (size_t i = 0, at = 0; i < ending.keys.n && error == 0; i++) {
         size_t key_len;
-        const void *key = store_keys_next(&keys, &at, &key_len);
+        const void *key = store_keys_next(&ending.keys, &at, &key_len);
         error = key_end(store, &lease, key, key_len);
     }
-    store_keys_free(&keys);
+    store_keys_free(&ending.keys);
     *ret_lease = (struct state_lease){
         .id = id, .is_session = lease.is_session, .left_ms = more > 0 ? STATE_LEASE_ENDS : 0};
     if (error == 0 && more > 0) {

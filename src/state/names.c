@@ -218,6 +218,10 @@ static int step_apply(struct names *names, struct naming_draft *draft, const str
         }
         refusal = naming_draft_step(draft, *(const unsigned char *)op->key, &item);
     }
+    if (draft->is_too_large) {
+        result->status = STATE_TOO_MANY;
+        return 0;
+    }
     result->status = refusal == NAMING_ACCEPTED ? 0 : STATE_REFUSED;
     result->present = refusal;
     return draft->failed ? TIERS_NO_MEMORY : 0;
@@ -227,6 +231,7 @@ int names_apply(struct names *names, struct command_view command, struct state_r
 {
     struct naming_draft draft = draft_begin(names);
     int error = 0;
+    draft.changes_max = names->store->has_limits ? COMMAND_RANGE_KEYS_MAX : 0;
     for (uint32_t i = 0; i < command.n_ops && error == 0 && ret_result->status == 0; i++) {
         struct command_op op;
         command_view_next(&command, &op);
@@ -234,8 +239,10 @@ int names_apply(struct names *names, struct command_view command, struct state_r
         ret_result->refused_at = ret_result->status != 0 ? i : 0;
     }
     if (error == 0 && ret_result->status == 0) {
+        draft.changes_max = 0; /* What follows removes at most one node for each change */
         error = draft_store(names, &draft);
     }
+    names->store->entry_work += draft.n_changes;
     naming_draft_free(&draft);
     return error;
 }
@@ -249,6 +256,7 @@ int names_lease_changed(struct names *names, const struct state_lease *lease)
     struct naming_draft draft = draft_begin(names);
     naming_draft_lease_ended(&draft, lease->id);
     const int error = draft_store(names, &draft);
+    names->store->entry_work += draft.n_changes;
     naming_draft_free(&draft);
     return error;
 }

@@ -27,19 +27,22 @@ int session_orphans(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_
                       sizeof(end), visit, context);
 }
 
-static int lease_note(void *context, const struct tiers_row *row)
+static int row_stop(void *context, const struct tiers_row *row)
 {
-    *(uint64_t *)context = command_id_decode((const unsigned char *)row->key + 1);
+    (void)context;
+    (void)row;
     return 1;
 }
 
 int session_has_orphans(const struct store *store, uint64_t lease, bool *ret_has)
 {
-    unsigned char from[STORE_ROW_KEY_BYTES] = {STORE_ROW_ORPHAN};
-    uint64_t next = 0;
-    command_id_encode(lease, from + 1);
-    int found = session_orphans(store->tiers, from, lease_note, &next);
-    *ret_has = next == lease;
+    unsigned char behind[STORE_ROW_KEY_BYTES + 1];
+    memset(behind, 0xff, sizeof(behind));
+    behind[0] = STORE_ROW_ORPHAN;
+    command_id_encode(lease, behind + 1);
+    int found = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, behind, ROW_HEAD_BYTES, behind,
+                           sizeof(behind), row_stop, NULL);
+    *ret_has = found > 0;
     return found < 0 ? found : 0;
 }
 
@@ -119,6 +122,10 @@ int session_delays_sweep(struct store *store)
 {
     unsigned char from[ROW_HEAD_BYTES] = {STORE_ROW_DELAY}, to[ROW_HEAD_BYTES] = {STORE_ROW_DELAY};
     struct store_keys keys = {0};
+    if (store->has_limits && store->has_swept) {
+        return 0;
+    }
+    store->has_swept = true;
     command_id_encode(1, from + 1);
     command_id_encode(store->time_ms + 1, to + 1);
     int error = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from, sizeof(from), to, sizeof(to),
@@ -128,6 +135,7 @@ int session_delays_sweep(struct store *store)
         const void *key = store_keys_next(&keys, &at, &key_len);
         error = delay_remove(store, key, key_len);
     }
+    store->entry_work += keys.n;
     store_keys_free(&keys);
     return error < 0 ? error : 0;
 }

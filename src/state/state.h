@@ -22,9 +22,10 @@ enum state_status {
     STATE_REFUSED = 1,  /* A guard does not hold, or a lock is not free or not held */
     STATE_NO_LEASE,     /* There is no such lease */
     STATE_LEASE_EXISTS, /* The id is taken */
-    STATE_TOO_MANY,     /* A range has more than COMMAND_RANGE_KEYS_MAX keys */
+    STATE_TOO_MANY,     /* It would touch too many keys: see COMMAND_RANGE_KEYS_MAX */
     STATE_MORE,         /* LEASE_END: has ended many keys; the leader repeats it for the others */
     STATE_TOO_EARLY,    /* Not all members know this command: see COMMAND_LEVEL */
+    STATE_POSTPONED,    /* The entry has done enough work; the leader proposes the command again */
 };
 
 struct state_result {

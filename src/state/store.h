@@ -6,6 +6,11 @@
  *   "K", lease, XXH3-128 of the key        keys of a lease: those that end with it or that it holds
  *   "X", expires_ms, XXH3-128 of the key   keys that end at that time
  *
+ * Some commands are small, but touch many keys: ranges, the end of a lease, changes of services and of users.
+ * From level 2 on, each of them has a limit, and they count their work in keys. Once an entry has done
+ * STORE_ENTRY_WORK, the remaining ones get STATE_POSTPONED. All nodes must count alike: other numbers need
+ * another level.
+ *
  * Numbers in keys are big-endian, so that the rows are in their order. Functions return 0 or a
  * TIERS_ code, which is fatal. Raft loop. */
 #ifndef TIERKV_STATE_STORE_H
@@ -13,13 +18,19 @@
 
 #include "command/command.h"
 
+#define STORE_ENTRY_WORK 16384
+
 struct store {
     struct tiers *tiers;
     uint64_t revision;         /* The last one taken */
     uint64_t time_ms;          /* Of the present command, by its proposer's clock */
     bool taken;                /* The present command has taken it */
     uint64_t expires_first_ms; /* No key ends before */
-    bool bound; /* Some key may have claims or an end. Before, no row has to be looked for */
+    bool bound;        /* Some key may have claims or an end. Before, no row has to be looked for */
+    bool has_limits;   /* The level is 2 or higher */
+    bool has_swept;    /* The present entry has removed the lock delays that are over */
+    size_t entry_work; /* Of the present entry */
+    size_t n_ended;    /* Keys that leases have given up in the present command */
 };
 
 /* First bytes of keys in TIERS_SPACE_SYSTEM. The cluster's keys begin with small letters. */
@@ -36,10 +47,21 @@ enum store_row {
 
 /* Takes note of a row at the start. False: it is not one of this module's. */
 bool store_load(struct store *store, const void *key, size_t key_len);
+/* Begins an entry. */
+static inline void store_entry(struct store *store)
+{
+    store->entry_work = 0;
+    store->has_swept = false;
+}
+static inline bool store_entry_is_full(const struct store *store)
+{
+    return store->has_limits && store->entry_work >= STORE_ENTRY_WORK;
+}
 /* Begins a command. */
 static inline void store_command(struct store *store)
 {
     store->taken = false;
+    store->n_ended = 0;
 }
 uint64_t store_revision(struct store *store);
 

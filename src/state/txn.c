@@ -2,9 +2,13 @@
  * does anything change. So nothing has to be taken back. */
 #include "state/txn.h"
 
+#include "state/ranges.h"
 #include "state/session.h"
 
 #include <stdlib.h>
+
+/* What a transaction with ranges counts beside its keys: its scans may pass many deleted ones. */
+#define RANGES_WORK 128
 
 /* ---- Guards ---- */
 
@@ -44,42 +48,7 @@ static bool compares(uint64_t value, enum command_comparison comparison, uint64_
     return false;
 }
 
-struct count {
-    size_t n;
-    uint64_t newest; /* Revision */
-};
-
-static int count_one(void *context, const struct tiers_row *row)
-{
-    struct count *count = context;
-    count->n++;
-    count->newest = row->meta.mod_revision > count->newest ? row->meta.mod_revision : count->newest;
-    return count->n > COMMAND_RANGE_KEYS_MAX;
-}
-
-static int range_count(struct store *store, const struct command_op *op, struct count *ret_count)
-{
-    *ret_count = (struct count){0};
-    int error = tiers_scan(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
-                           op->value_len, count_one, ret_count);
-    return error < 0 ? error : 0;
-}
-
 /* ---- What may refuse a transaction ---- */
-
-static int check_range(struct store *store, const struct command_op *op, int *ret_status)
-{
-    struct count count;
-    int error = range_count(store, op, &count);
-    if (count.n > COMMAND_RANGE_KEYS_MAX) {
-        *ret_status = STATE_TOO_MANY;
-    } else if (op->type == COMMAND_OP_GUARD_RANGE &&
-               ((op->flags != COMMAND_ANY_NUMBER && op->flags != count.n) ||
-                count.newest > op->expires_ms)) {
-        *ret_status = STATE_REFUSED;
-    }
-    return error;
-}
 
 static int check_lease(struct store *store, uint64_t lease, int *ret_status)
 {
@@ -119,24 +88,33 @@ static int check_key(struct store *store, const struct command_op *op, struct st
                : error;
 }
 
-static int check(struct store *store, const struct command_op *op, struct state_result *result)
+static bool is_put(const struct command_op *op)
 {
+    return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK ||
+           op->type == COMMAND_OP_UNLOCK;
+}
+
+static int check(struct store *store, struct ranges *ranges, const struct command_op *op,
+                 struct state_result *result)
+{
+    const int error = ranges->n > 0 && (ranges_has(op) || is_put(op))
+                          ? ranges_check(ranges, store, op, &result->status)
+                          : 0;
     switch (op->type) {
     case COMMAND_OP_GUARD:
     case COMMAND_OP_LOCK:
     case COMMAND_OP_UNLOCK:
         return check_key(store, op, result);
-    case COMMAND_OP_GUARD_RANGE:
-    case COMMAND_OP_DELETE_RANGE:
-        return check_range(store, op, &result->status);
     case COMMAND_OP_PUT:
         return check_lease(store, op->lease, &result->status);
+    case COMMAND_OP_GUARD_RANGE:
+    case COMMAND_OP_DELETE_RANGE:
     case COMMAND_OP_DELETE:
     case COMMAND_OP_REQUEST:
     case COMMAND_OP_AUTHOR:
         break;
     }
-    return 0;
+    return error;
 }
 
 /* ---- Changes ---- */
@@ -176,28 +154,8 @@ int txn_put_plain(struct store *store, const struct command_op *op)
     return put(store, op);
 }
 
-static int key_collect(void *context, const struct tiers_row *row)
-{
-    return store_keys_add(context, row->key, row->key_len);
-}
-
-static int range_delete(struct store *store, const struct command_op *op, uint32_t *ret_count)
-{
-    struct store_keys keys = {0};
-    int error = tiers_scan(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
-                           op->value_len, key_collect, &keys);
-    for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {
-        size_t key_len;
-        bool existed;
-        const void *key = store_keys_next(&keys, &at, &key_len);
-        error = store_delete(store, key, key_len, &existed);
-    }
-    *ret_count = (uint32_t)keys.n;
-    store_keys_free(&keys);
-    return error;
-}
-
-static int change(struct store *store, const struct command_op *op, uint32_t *ret_count)
+static int change(struct store *store, struct ranges *ranges, const struct command_op *op,
+                  uint32_t *ret_count)
 {
     bool existed = true;
     int error = 0;
@@ -205,13 +163,16 @@ static int change(struct store *store, const struct command_op *op, uint32_t *re
     case COMMAND_OP_PUT:
     case COMMAND_OP_LOCK:
     case COMMAND_OP_UNLOCK:
+        if (ranges->n > 0) {
+            ranges_put(ranges, op);
+        }
         error = put(store, op);
         break;
     case COMMAND_OP_DELETE:
         error = store_delete(store, op->key, op->key_len, &existed);
         break;
     case COMMAND_OP_DELETE_RANGE:
-        return range_delete(store, op, ret_count);
+        return ranges_delete(ranges, store, op, ret_count);
     case COMMAND_OP_GUARD:
     case COMMAND_OP_GUARD_RANGE:
     case COMMAND_OP_REQUEST:
@@ -223,7 +184,8 @@ static int change(struct store *store, const struct command_op *op, uint32_t *re
     return error;
 }
 
-int txn_apply(struct store *store, struct command_view command, struct state_result *ret_result)
+static int check_and_change(struct store *store, struct ranges *ranges, struct command_view command,
+                            struct state_result *ret_result)
 {
     struct command_view ops = command;
     bool deletes = false;
@@ -231,7 +193,16 @@ int txn_apply(struct store *store, struct command_view command, struct state_res
         struct command_op op;
         command_view_next(&ops, &op);
         ret_result->present = 0; /* Of the operation before */
-        int error = check(store, &op, ret_result);
+        int error = 0;
+        if (ranges_has(&op) && ranges->n == 0) {
+            if (store_entry_is_full(store)) {
+                ret_result->status = STATE_POSTPONED;
+                return 0;
+            }
+            store->entry_work += RANGES_WORK;
+            error = ranges_open(ranges, command);
+        }
+        error = error == 0 ? check(store, ranges, &op, ret_result) : error;
         if (error != 0) {
             return error;
         }
@@ -253,7 +224,7 @@ int txn_apply(struct store *store, struct command_view command, struct state_res
         struct command_op op;
         uint32_t count;
         command_view_next(&command, &op);
-        int error = change(store, &op, &count);
+        int error = change(store, ranges, &op, &count);
         if (error != 0) {
             return error;
         }
@@ -262,4 +233,14 @@ int txn_apply(struct store *store, struct command_view command, struct state_res
         }
     }
     return 0;
+}
+
+int txn_apply(struct store *store, struct command_view command, struct state_result *ret_result)
+{
+    struct ranges ranges = {0};
+    const int error = check_and_change(store, &ranges, command, ret_result);
+    if (ranges.n > 0) {
+        ranges_close(&ranges);
+    }
+    return error;
 }

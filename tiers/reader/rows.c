@@ -53,12 +53,15 @@ int rows_next(struct rows *rows, const struct row **ret_row)
         if (order == 0) {
             error = warm_advance(rows, rows->warm.key, rows->warm.key_len);
         }
+        rows->dirty_row.key = tiers_record_key(record);
+        rows->dirty_row.key_len = record->key_len;
         if (!record->tombstone && error == 0) {
-            rows->dirty_row.key = tiers_record_key(record);
-            rows->dirty_row.key_len = record->key_len;
             rows->dirty_row.record = record;
             *ret_row = &rows->dirty_row;
             return 0;
+        }
+        if (error == 0 && rows_is_past(&rows->dirty_row, rows->to, rows->to_len)) {
+            return TIERS_NOT_FOUND;
         }
     }
     if (error == 0 && !rows->is_warm) {

@@ -20,6 +20,9 @@ struct rows {
     struct dirty_view *view; /* Both are borrowed */
     struct warm_read *snapshot;
     enum tiers_space space;
+    /* May be set after rows_begin: the keys then may end at a deleted key from `to` on */
+    const void *to;
+    size_t to_len;
     const struct tiers_record *dirty; /* The next one; NULL: none */
     bool is_warm;                     /* `warm` is the next row of the index, or was the last */
     bool is_warm_used;                /* It was the last */

@@ -150,8 +150,8 @@ static bool conflicts_with_table(const struct replica *replica, struct change *c
         }
     }
     if (level_refuses(replica, join->version)) {
-        change_explain(change, "the node runs version %s; this cluster needs 0.2.0 or later",
-                       join->version);
+        change_explain(change, "the node runs version %s; this cluster needs %s or later",
+                       join->version, level_version_needed(replica));
         return true;
     }
     if (present == NULL && n >= state_members_max(replica->state)) {

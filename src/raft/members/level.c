@@ -11,21 +11,21 @@ unsigned level_of_version(const char *version)
 {
     unsigned major, minor;
     bool read = sscanf(version, "%u.%u", &major, &minor) == 2;
-    return read && (major > 0 || minor >= 2) ? 1 : 0;
+    return !read ? 0 : major > 0 || minor >= 3 ? 2 : minor == 2 ? 1 : 0;
 }
 
-/* Servers without a row are joining: their version is not known yet. */
-static bool all_know(const struct replica *replica, unsigned level)
+/* The highest level that all members know. Servers without a row are joining: their version is not known yet. */
+static unsigned level_of_all(const struct replica *replica)
 {
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    unsigned lowest = COMMAND_LEVEL_NOW;
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct command_member *row =
             state_member_find(replica->state, configuration->servers[i].id);
-        if (row == NULL || level_of_version(row->version) < level) {
-            return false;
-        }
+        const unsigned level = row != NULL ? level_of_version(row->version) : 0;
+        lowest = level < lowest ? level : lowest;
     }
-    return true;
+    return lowest;
 }
 
 static bool anybody_joins(const struct replica *replica)
@@ -38,26 +38,34 @@ static bool anybody_joins(const struct replica *replica)
     return false;
 }
 
-void level_turn(struct replica *replica)
-{
-    uint64_t term = replica->driver.raft.current_term;
-    if (state_level(replica->state) >= COMMAND_LEVEL_NOW || replica->level.proposed_term == term ||
-        !change_term_established(replica) || anybody_joins(replica) ||
-        !all_know(replica, COMMAND_LEVEL_NOW)) {
-        return;
-    }
-    replica->level.proposed_term = term;
-    size_t bytes = 0;
-    void *command = command_level(COMMAND_LEVEL_NOW, change_wall_clock_ms(), &bytes);
-    propose_internal(replica, command, bytes);
-}
-
 /* What the leader proposes from now on follows the command that raises the level. */
 static unsigned level_ahead(const struct replica *replica)
 {
     const bool raised = replica->level.proposed_term != 0 &&
                         replica->level.proposed_term == replica->driver.raft.current_term;
-    return raised ? COMMAND_LEVEL_NOW : state_level(replica->state);
+    return raised ? replica->level.proposed : state_level(replica->state);
+}
+
+void level_turn(struct replica *replica)
+{
+    if (level_ahead(replica) >= COMMAND_LEVEL_NOW || !change_term_established(replica) ||
+        anybody_joins(replica)) {
+        return;
+    }
+    const unsigned level = level_of_all(replica);
+    if (level <= level_ahead(replica)) {
+        return;
+    }
+    replica->level =
+        (struct level){.proposed_term = replica->driver.raft.current_term, .proposed = level};
+    size_t bytes = 0;
+    void *command = command_level(level, change_wall_clock_ms(), &bytes);
+    propose_internal(replica, command, bytes);
+}
+
+const char *level_version_needed(const struct replica *replica)
+{
+    return level_ahead(replica) >= 2 ? "0.3.0" : "0.2.0";
 }
 
 bool level_refuses(const struct replica *replica, const char *version)

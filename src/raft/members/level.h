@@ -16,6 +16,8 @@ void level_turn(struct replica *replica);
 /* Whether a node of that version must not join. One of an unknown version may: whoever asks for the join
  * need not know it, and the node tells it later. */
 bool level_refuses(const struct replica *replica, const char *version);
+/* The oldest version that may join then. */
+const char *level_version_needed(const struct replica *replica);
 
 /* Leaves out what a write can do without, if a member would not understand it: its signature. */
 void level_lower(struct replica *replica, struct replica_operation *write);
@@ -23,8 +25,10 @@ void level_lower(struct replica *replica, struct replica_operation *write);
  * it, and would stop. */
 int level_check(const struct replica *replica, const struct replica_operation *write);
 
+/* Only level.c writes it. */
 struct level {
-    uint64_t proposed_term; /* Only level.c writes it */
+    uint64_t proposed_term;
+    unsigned proposed; /* In that term */
 };
 
 #endif

@@ -15,7 +15,7 @@
 /* A node that leads alone, and knows leases. */
 static struct node *leader_start(struct fixture *fixture)
 {
-    fixture->nodes[0].version = "0.2.0";
+    fixture->nodes[0].version = "0.3.0";
     return node_lead(fixture, &fixture->nodes[0]);
 }
 
@@ -162,6 +162,46 @@ static void a_lease_with_very_many_keys_ends_all_of_them(void **state)
     }
 }
 
+/* An entry takes only some of them: see state/store.h. */
+static void many_transactions_with_ranges_at_once_are_all_carried_out(void **state)
+{
+    enum { N = 1000 };
+    static struct replica_operation *operations[N];
+    struct node *node = leader_start(*state);
+    lease_set(node, 1, 60000);
+    for (size_t i = 0; i < N; i++) {
+        const struct command_op ops[] = {
+            {.type = COMMAND_OP_DELETE_RANGE, .key = "a", .key_len = 1},
+            {.type = COMMAND_OP_PUT, .key = "b", .key_len = 1}};
+        operations[i] = replica_command_new(COMMAND_TXN, ops, 2);
+        operations[i]->reply = node->reply;
+    }
+    const uint64_t before = revision_without(node, "b");
+    for (size_t i = 0; i < N; i++) {
+        assert_int_equal(replica_submit(node->replica, operations[i]), 0);
+    }
+    for (size_t n = 0; n < N;) {
+        assert_int_equal(
+            poll(&(struct pollfd){.fd = inbox_fd(node->reply), .events = POLLIN}, 1, WAIT_MS_MAX),
+            1);
+        for (struct inbox_item *item = inbox_take(node->reply); item != NULL; item = item->next) {
+            n++;
+        }
+    }
+    assert_int_equal(revision_without(node, "a"), before + N);
+    for (size_t i = 0; i < N; i++) {
+        size_t in_same_entry = 0;
+        for (size_t k = 0; k < N; k++) {
+            in_same_entry += operations[k]->index == operations[i]->index;
+        }
+        assert_in_range(in_same_entry, 1, 128);
+        assert_int_equal(operations[i]->status, 0);
+    }
+    for (size_t i = 0; i < N; i++) {
+        replica_operation_free(operations[i]);
+    }
+}
+
 static uint64_t wall_clock_ms(void)
 {
     struct timespec now;
@@ -288,6 +328,7 @@ int main(void)
         TEST(a_lease_lasts_while_it_is_renewed_and_then_ends_with_its_keys),
         TEST(a_lease_tells_its_time_and_its_keys),
         TEST(a_lease_with_very_many_keys_ends_all_of_them),
+        TEST(many_transactions_with_ranges_at_once_are_all_carried_out),
         TEST(keys_end_at_their_time_unless_they_are_written_again),
         TEST(those_who_wait_for_a_lock_get_it_in_order),
     };

@@ -51,26 +51,44 @@ static inline void node_close(struct node *node)
 static struct state_effects effects; /* Of the last entry */
 static uint64_t clock_ahead_ms;      /* The proposer's */
 
+struct any_command {
+    enum command_type type;
+    const struct command_op *ops;
+    size_t n;
+};
+
+/* Applies the commands as one entry. */
+static inline void apply_together(struct node *node, const struct any_command *commands, size_t n,
+                                  struct state_result *ret_results)
+{
+    struct command_entry_writer writer;
+    size_t entry_bytes = command_entry_begin_size();
+    for (const struct any_command *at = commands; at < commands + n; at++) {
+        entry_bytes += command_entry_item_size(command_size(at->type, at->ops, at->n));
+    }
+    void *command = malloc(entry_bytes), *entry = malloc(entry_bytes);
+    assert_true(command != NULL && entry != NULL);
+    command_entry_begin(&writer, entry);
+    for (const struct any_command *at = commands; at < commands + n; at++) {
+        const size_t bytes = command_size(at->type, at->ops, at->n);
+        assert_true(bytes > 0);
+        command_encode(at->type, at->ops, at->n, 1000 + node->index + clock_ahead_ms, command);
+        command_entry_add(&writer, command, bytes);
+    }
+    command_entry_end(&writer);
+    assert_int_equal(
+        state_apply_entry(node->state, ++node->index, entry, entry_bytes, ret_results, n, &effects),
+        0);
+    free(command);
+    free(entry);
+}
+
 /* Applies one command as an entry. */
 static inline struct state_result apply(struct node *node, enum command_type type,
                                         const struct command_op *ops, size_t n)
 {
     struct state_result result;
-    size_t bytes = command_size(type, ops, n);
-    assert_true(bytes > 0);
-    void *command = malloc(bytes);
-    size_t entry_bytes = command_entry_begin_size() + command_entry_item_size(bytes);
-    void *entry = malloc(entry_bytes);
-    assert_true(command != NULL && entry != NULL);
-    command_encode(type, ops, n, 1000 + node->index + clock_ahead_ms, command);
-    struct command_entry_writer writer;
-    command_entry_begin(&writer, entry);
-    command_entry_add(&writer, command, bytes);
-    command_entry_end(&writer);
-    assert_int_equal(
-        state_apply_entry(node->state, ++node->index, entry, entry_bytes, &result, 1, &effects), 0);
-    free(command);
-    free(entry);
+    apply_together(node, &(struct any_command){type, ops, n}, 1, &result);
     return result;
 }
 
