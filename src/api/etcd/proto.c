@@ -30,41 +30,36 @@ bool proto_number_take(struct etcd_bytes *bytes, uint64_t *ret_number)
 bool proto_next(struct etcd_bytes *message, struct proto_field *ret_field)
 {
     struct etcd_bytes rest = *message;
-    uint64_t tag, length;
+    uint64_t tag, length = 0;
 
-    while (rest.n > 0) {
-        if (!proto_number_take(&rest, &tag) || tag >> 3 == 0 || tag >> 3 > INT32_MAX) {
-            return false;
-        }
-        *ret_field = (struct proto_field){.tag = (unsigned)tag};
-        switch (tag & 7) {
-        case WIRE_NUMBER:
-            if (!proto_number_take(&rest, &ret_field->value)) {
-                return false;
-            }
-            *message = rest;
-            return true;
-        case WIRE_BYTES:
-            if (!proto_number_take(&rest, &length) || length > rest.n) {
-                return false;
-            }
-            ret_field->bytes = (struct etcd_bytes){rest.at, (size_t)length};
-            *message = (struct etcd_bytes){rest.at + length, rest.n - (size_t)length};
-            return true;
-        case WIRE_8_BYTES:
-        case WIRE_4_BYTES:
-            length = (tag & 7) == WIRE_8_BYTES ? 8 : 4;
-            if (length > rest.n) {
-                return false;
-            }
-            rest = (struct etcd_bytes){rest.at + length, rest.n - (size_t)length};
-            *message = rest;
-            break;
-        default:
-            return false;
-        }
+    if (!proto_number_take(&rest, &tag) || tag >> 3 == 0 || tag > UINT32_MAX) {
+        return false;
     }
-    return false;
+    *ret_field = (struct proto_field){.tag = (unsigned)tag};
+    switch (tag & 7) {
+    case WIRE_NUMBER:
+        if (!proto_number_take(&rest, &ret_field->value)) {
+            return false;
+        }
+        break;
+    case WIRE_BYTES:
+        if (!proto_number_take(&rest, &length)) {
+            return false;
+        }
+        ret_field->bytes = (struct etcd_bytes){rest.at, (size_t)length};
+        break;
+    case WIRE_8_BYTES:
+    case WIRE_4_BYTES:
+        length = (tag & 7) == WIRE_8_BYTES ? 8 : 4;
+        break;
+    default:
+        return false;
+    }
+    if (length > rest.n) {
+        return false;
+    }
+    *message = (struct etcd_bytes){rest.at + length, rest.n - (size_t)length};
+    return true;
 }
 
 /* ---- Writing ---- */

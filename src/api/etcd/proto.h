@@ -10,13 +10,13 @@
 #define PROTO_BYTES(field)  ((unsigned)(field) << 3 | 2)
 
 struct proto_field {
-    unsigned tag;            /* One of these two */
+    unsigned tag;            /* One of these two, or that of a type that etcd does not use */
     uint64_t value;          /* Of a number */
     struct etcd_bytes bytes; /* Borrowed from the message */
 };
 
 /* Takes the next field out of a message. False: the message has ended, or the rest cannot be read: then
- * message->n is not 0. Fields of other types are passed over. */
+ * message->n is not 0. */
 bool proto_next(struct etcd_bytes *message, struct proto_field *ret_field);
 /* Takes the next number out of a packed list. False: as above. */
 bool proto_number_take(struct etcd_bytes *bytes, uint64_t *ret_number);

@@ -3,6 +3,8 @@
 
 #include "raft/replica.h"
 
+#include <string.h>
+
 #define CODE_INVALID  3
 #define CODE_INTERNAL 13
 
@@ -17,6 +19,29 @@ void proto_fault(struct proto_reader *reader, int code, const char *fault)
 static void fail(struct proto_reader *reader, enum etcd_error error)
 {
     proto_fault(reader, etcd_error_code(error), etcd_error_text(error));
+}
+
+static bool type_check(struct proto_reader *reader, const struct proto_field *field, char type)
+{
+    const unsigned number = field->tag >> 3;
+
+    if ((type != 'b' && field->tag == PROTO_NUMBER(number)) ||
+        (type != 'n' && field->tag == PROTO_BYTES(number))) {
+        return true;
+    }
+    proto_fault(reader, CODE_INTERNAL,
+                "grpc: error unmarshalling request: proto: wrong wireType for a field");
+    return false;
+}
+
+bool proto_read_field(struct proto_reader *reader, struct etcd_bytes *message, const char *types,
+                      struct proto_field *ret_field)
+{
+    if (!proto_next(message, ret_field)) {
+        return false;
+    }
+    const size_t at = (ret_field->tag >> 3) - 1;
+    return at >= strlen(types) || type_check(reader, ret_field, types[at]);
 }
 
 void proto_read_end(struct proto_reader *reader, struct etcd_bytes rest)
@@ -34,7 +59,7 @@ void proto_read_numbers(struct proto_reader *reader, struct etcd_bytes message,
     for (size_t i = 0; i < n; i++) {
         ret_numbers[i] = 0;
     }
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, &"nnn"[3 - n], &field)) {
         for (unsigned i = 0; i < n; i++) {
             if (field.tag == PROTO_NUMBER(i + 1)) {
                 ret_numbers[i] = (int64_t)field.value;
@@ -61,7 +86,7 @@ void proto_read_range(struct proto_reader *reader, struct etcd_bytes message,
     struct etcd_range range = {0};
     struct proto_field field;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "bbnnnnnnnnnnn", &field)) {
         switch (field.tag) {
         case PROTO_BYTES(1):
             range.key = field.bytes;
@@ -116,7 +141,7 @@ void proto_read_put(struct proto_reader *reader, struct etcd_bytes message,
     struct etcd_put put = {0};
     struct proto_field field;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "bbnnnn", &field)) {
         switch (field.tag) {
         case PROTO_BYTES(1):
             put.key = field.bytes;
@@ -150,7 +175,7 @@ void proto_read_delete_range(struct proto_reader *reader, struct etcd_bytes mess
     struct etcd_delete_range delete_range = {0};
     struct proto_field field;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "bbn", &field)) {
         switch (field.tag) {
         case PROTO_BYTES(1):
             delete_range.key = field.bytes;
@@ -186,7 +211,7 @@ static void compare_read(struct proto_reader *reader, struct etcd_bytes message,
 {
     struct proto_field field, value = {0};
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "nnbnnnbn", &field)) {
         switch (field.tag) {
         case PROTO_NUMBER(1):
             ret_compare->result = enum_read(reader, field.value, ETCD_NOT_EQUAL);
@@ -208,6 +233,9 @@ static void compare_read(struct proto_reader *reader, struct etcd_bytes message,
             ret_compare->range_end = field.bytes;
             break;
         default:
+            if (field.tag >> 3 == 64) {
+                (void)type_check(reader, &field, 'b');
+            }
             break;
         }
     }
@@ -222,9 +250,8 @@ static void op_read(struct proto_reader *reader, struct etcd_bytes message, stru
 {
     struct proto_field field, request = {0};
 
-    while (proto_next(&message, &field)) {
-        if (field.tag >= PROTO_BYTES(1) && field.tag <= PROTO_BYTES(4) &&
-            field.tag == PROTO_BYTES(field.tag >> 3)) {
+    while (proto_read_field(reader, &message, "bbbb", &field)) {
+        if (field.tag <= PROTO_BYTES(4)) {
             request = field;
         }
     }
@@ -260,7 +287,7 @@ static bool txn_open(struct proto_reader *reader, struct etcd_bytes message, str
     size_t counts[3] = {0};
     struct proto_field field;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "bbb", &field)) {
         for (unsigned i = 0; i < 3; i++) {
             counts[i] += field.tag == PROTO_BYTES(i + 1);
         }
@@ -319,7 +346,7 @@ static void permission_read(struct proto_reader *reader, struct etcd_bytes messa
 {
     struct proto_field field;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "nbb", &field)) {
         if (field.tag == PROTO_NUMBER(1) && field.value > ETCD_READ_WRITE) {
             proto_fault(reader, etcd_error_code(ETCD_INVALID_AUTH_CHANGE),
                         etcd_error_text(ETCD_INVALID_AUTH_CHANGE));
@@ -336,11 +363,16 @@ static void permission_read(struct proto_reader *reader, struct etcd_bytes messa
 
 void proto_read_auth(struct proto_reader *reader, struct etcd_bytes message, struct etcd_auth *auth)
 {
+    static const char *const types[AUTH_VERBS_N] = {
+        [AUTH_AUTHENTICATE] = "bb", [AUTH_USER_GET] = "b",        [AUTH_USER_ADD] = "bbbb",
+        [AUTH_USER_DELETE] = "b",   [AUTH_USER_PASSWORD] = "bbb", [AUTH_USER_GRANT] = "bb",
+        [AUTH_USER_REVOKE] = "bb",  [AUTH_ROLE_GET] = "b",        [AUTH_ROLE_ADD] = "b",
+        [AUTH_ROLE_DELETE] = "b",   [AUTH_ROLE_GRANT] = "bb",     [AUTH_ROLE_REVOKE] = "bbb"};
     const enum etcd_auth_verb verb = auth->verb;
     struct proto_field field;
     int64_t no_password = 0;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, types[verb] != NULL ? types[verb] : "", &field)) {
         const bool is_second = field.tag == PROTO_BYTES(2), is_third = field.tag == PROTO_BYTES(3);
         if (field.tag == PROTO_BYTES(1)) {
             auth->name = field.bytes;

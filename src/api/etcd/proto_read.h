@@ -1,5 +1,5 @@
 /* Reads requests in the protocol buffers of etcd. Bytes are borrowed from the message. Fields that are not
- * known are ignored, and of a repeated one the last counts. No I/O. */
+ * known are ignored, and of a repeated one the last counts. A known field of another type is a fault. No I/O. */
 #ifndef TIERKV_API_ETCD_PROTO_READ_H
 #define TIERKV_API_ETCD_PROTO_READ_H
 
@@ -26,12 +26,17 @@ void proto_read_txn(struct proto_reader *reader, struct etcd_bytes message,
 /* Fills in the request of auth->verb. The rest of `auth` is zeros. */
 void proto_read_auth(struct proto_reader *reader, struct etcd_bytes message,
                      struct etcd_auth *auth);
-/* For messages that have only numbers: those of the fields from 1 on. */
+/* For messages that have only numbers: those of the fields from 1 to n, which is 3 at most. */
 void proto_read_numbers(struct proto_reader *reader, struct etcd_bytes message,
                         int64_t *ret_numbers, size_t n);
 
 void proto_fault(struct proto_reader *reader, int code, const char *fault);
-/* The message has ended: notes a fault if proto_next() could not read its rest. */
+/* Takes the next field, as proto_next() does. False: the message has ended, or there is a fault. `types` has a
+ * letter for each known field from 1 on: n for a number, b for bytes or a message, p for a list of numbers, which
+ * may be packed. */
+bool proto_read_field(struct proto_reader *reader, struct etcd_bytes *message, const char *types,
+                      struct proto_field *ret_field);
+/* The message has ended: notes a fault if its rest could not be read. */
 void proto_read_end(struct proto_reader *reader, struct etcd_bytes rest);
 
 #endif

@@ -5,16 +5,18 @@
 /* The numbers of the fields that a message has. 0: it has no such field. */
 struct fields {
     unsigned name, key, value, revision, lease, leader;
+    const char *types; /* See proto_read_field() */
 };
 
-static const struct fields leader_key = {.name = 1, .key = 2, .revision = 3, .lease = 4};
+static const struct fields leader_key = {
+    .name = 1, .key = 2, .revision = 3, .lease = 4, .types = "bbnn"};
 
 static void fields_read(struct proto_reader *reader, struct etcd_bytes message,
                         const struct fields *fields, struct election *election)
 {
     struct proto_field field;
 
-    while (proto_next(&message, &field) && field.tag >= PROTO_NUMBER(1)) {
+    while (proto_read_field(reader, &message, fields->types, &field)) {
         if (field.tag == PROTO_BYTES(fields->name)) {
             election->name = field.bytes;
         } else if (field.tag == PROTO_BYTES(fields->key)) {
@@ -36,13 +38,13 @@ static void fields_read(struct proto_reader *reader, struct etcd_bytes message,
 static void request_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
 {
     static const struct fields requests[] = {
-        [ELECTION_LOCK] = {.name = 1, .lease = 2},
-        [ELECTION_UNLOCK] = {.key = 1},
-        [ELECTION_CAMPAIGN] = {.name = 1, .lease = 2, .value = 3},
-        [ELECTION_PROCLAIM] = {.leader = 1, .value = 2},
-        [ELECTION_RESIGN] = {.leader = 1},
-        [ELECTION_LEADER] = {.name = 1},
-        [ELECTION_OBSERVE] = {.name = 1},
+        [ELECTION_LOCK] = {.name = 1, .lease = 2, .types = "bn"},
+        [ELECTION_UNLOCK] = {.key = 1, .types = "b"},
+        [ELECTION_CAMPAIGN] = {.name = 1, .lease = 2, .value = 3, .types = "bnb"},
+        [ELECTION_PROCLAIM] = {.leader = 1, .value = 2, .types = "bb"},
+        [ELECTION_RESIGN] = {.leader = 1, .types = "b"},
+        [ELECTION_LEADER] = {.name = 1, .types = "b"},
+        [ELECTION_OBSERVE] = {.name = 1, .types = "b"},
     };
     const struct rpc *rpc = H2O_STRUCT_FROM_MEMBER(struct rpc, steps.call, call);
     const struct rpc_method *method = (const struct rpc_method *)rpc->call->method;

@@ -8,11 +8,17 @@ enum { SERVING = 1, NOT_SERVING = 2 };
 static void check_message(struct grpc_call *call, const void *bytes, size_t n)
 {
     struct etcd_bytes message = {bytes, n};
+    struct proto_reader reader = {0};
     struct proto_field field;
     bool names_service = false;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(&reader, &message, "b", &field)) {
         names_service = names_service || (field.tag == PROTO_BYTES(1) && field.bytes.n > 0);
+    }
+    proto_read_end(&reader, message);
+    if (reader.code != 0) {
+        grpc_end(call, reader.code, reader.fault);
+        return;
     }
     if (names_service) {
         grpc_end(call, CODE_NOT_FOUND,

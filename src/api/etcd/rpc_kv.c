@@ -78,10 +78,10 @@ static void txn_write(struct text *text, const struct call *call)
 
 static void compact_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
 {
-    int64_t revision;
+    int64_t numbers[2]; /* The revision, and `physical` */
 
-    proto_read_numbers(reader, message, &revision, 1);
-    etcd_call_compact(call, revision);
+    proto_read_numbers(reader, message, numbers, 2);
+    etcd_call_compact(call, numbers[0]);
 }
 
 const struct rpc_method rpc_kv_methods[] = {

@@ -26,12 +26,15 @@ static void status_message(struct grpc_call *call, const void *bytes, size_t n)
     grpc_end(call, 0, NULL);
 }
 
-/* The first field of a request. False: the call has ended. */
-static bool number_read(struct grpc_call *call, const void *bytes, size_t n, int64_t *ret_number)
+/* The first of the numbers that a request has. False: the call has ended. */
+static bool number_read(struct grpc_call *call, const void *bytes, size_t n, size_t n_numbers,
+                        int64_t *ret_number)
 {
+    int64_t numbers[3];
     struct proto_reader reader = {0};
 
-    proto_read_numbers(&reader, (struct etcd_bytes){bytes, n}, ret_number, 1);
+    proto_read_numbers(&reader, (struct etcd_bytes){bytes, n}, numbers, n_numbers);
+    *ret_number = numbers[0];
     if (reader.code != 0) {
         grpc_end(call, reader.code, reader.fault);
     }
@@ -65,7 +68,7 @@ static void hash_kv_message(struct grpc_call *call, const void *bytes, size_t n)
 {
     int64_t revision;
 
-    if (number_read(call, bytes, n, &revision)) {
+    if (number_read(call, bytes, n, 1, &revision)) {
         hash_answer(call, revision, cluster_compacted());
     }
 }
@@ -77,7 +80,7 @@ static void alarm_message(struct grpc_call *call, const void *bytes, size_t n)
     struct cluster_state state;
     int64_t action;
 
-    if (!number_read(call, bytes, n, &action)) {
+    if (!number_read(call, bytes, n, 3, &action)) {
         return;
     }
     if (action == ACTIVATE) {

@@ -19,7 +19,7 @@ static void create_read(struct proto_reader *reader, struct etcd_bytes message,
     struct proto_field field;
     uint64_t filter;
 
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "bbnnpnnn", &field)) {
         switch (field.tag) {
         case PROTO_BYTES(1):
             create->key = field.bytes;
@@ -64,7 +64,7 @@ void watch_proto_read(struct proto_reader *reader, struct etcd_bytes message,
     struct proto_field field;
 
     *ret_request = (struct watch_request){0};
-    while (proto_next(&message, &field)) {
+    while (proto_read_field(reader, &message, "bbb", &field)) {
         if (field.tag == PROTO_BYTES(1)) {
             ret_request->type = WATCH_CREATE;
             create_read(reader, field.bytes, &ret_request->create);

@@ -38,7 +38,6 @@ static void the_last_of_a_repeated_field_counts(void **state)
     struct etcd_put put;
     proto_put_string(&text, 1, "a");
     proto_put_number(&text, 3, 7);
-    proto_put_number(&text, 2, 1);        /* A number where bytes belong */
     proto_put_string(&text, 99, "later"); /* Of a later version */
     proto_put_string(&text, 1, "b");
     proto_read_put(&reader, bytes_of(&text), &put);
@@ -48,6 +47,39 @@ static void the_last_of_a_repeated_field_counts(void **state)
     assert_int_equal(put.value.n, 0);
     assert_int_equal(put.lease, 7);
     free(text.bytes);
+}
+
+static int code_of_txn(const char *bytes, size_t n)
+{
+    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct proto_reader reader = {.arena = &arena};
+    struct etcd_txn txn;
+    proto_read_txn(&reader, (struct etcd_bytes){bytes, n}, &txn);
+    arena_clear(&arena);
+    return reader.code;
+}
+#define CODE_OF_TXN(literal) code_of_txn(literal, sizeof(literal) - 1)
+
+static void a_known_field_of_another_type_is_refused(void **state)
+{
+    /* A put with its lease as a number, as bytes, in 4 bytes, in 8 bytes, and as field 2^29 + 3 */
+    assert_int_equal(CODE_OF_TXN("\x12\x04\x12\x02\x18\x07"), 0);
+    assert_int_equal(CODE_OF_TXN("\x12\x05\x12\x03\x1a\x01\x07"), 13);
+    assert_int_equal(CODE_OF_TXN("\x12\x07\x12\x05\x1d\7\0\0\0"), 13);
+    assert_int_equal(CODE_OF_TXN("\x12\x0b\x12\x09\x19\7\0\0\0\0\0\0\0"), 13);
+    assert_int_equal(CODE_OF_TXN("\x12\x08\x12\x06\x98\x80\x80\x80\x10\x07"), 13);
+    /* Numbers as a compare, as its range_end, and as the key of a range and of a delete */
+    assert_int_equal(CODE_OF_TXN("\x08\x01"), 13);
+    assert_int_equal(CODE_OF_TXN("\x0a\x03\x80\x04\x01"), 13);
+    assert_int_equal(CODE_OF_TXN("\x12\x04\x0a\x02\x08\x01"), 13);
+    assert_int_equal(CODE_OF_TXN("\x12\x04\x1a\x02\x08\x01"), 13);
+    /* An unknown field may have any type. */
+    assert_int_equal(CODE_OF_TXN("\x12\x07\x12\x05\x7d\7\0\0\0"), 0);
+
+    struct proto_reader reader = {0};
+    int64_t id;
+    proto_read_numbers(&reader, (struct etcd_bytes){"\x0a\x01\x07", 3}, &id, 1);
+    assert_int_equal(reader.code, 13);
 }
 
 static void a_message_that_is_cut_off_is_refused(void **state)
@@ -143,6 +175,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_of_all_sizes_come_back),
         cmocka_unit_test(the_last_of_a_repeated_field_counts),
+        cmocka_unit_test(a_known_field_of_another_type_is_refused),
         cmocka_unit_test(a_message_that_is_cut_off_is_refused),
         cmocka_unit_test(a_value_for_another_target_is_none),
         cmocka_unit_test(a_transaction_cannot_claim_much_memory),
