@@ -37,6 +37,7 @@ struct grpc_call {
     struct caller caller;
     /* Of a call that is not unary: when the caller's login ends, in Unix time. UINT64_MAX: it has none */
     uint64_t login_until_ms;
+    size_t message_bytes_max; /* Also after decompression. `admit` may lower it */
 };
 
 struct grpc_method {

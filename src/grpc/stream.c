@@ -363,6 +363,7 @@ void grpc_stream_begin(struct grpc_stream *stream)
     }
     stream->begun = true;
     stream->call.needs_leader = head->needs_leader;
+    stream->call.message_bytes_max = session->front->message_bytes_max;
     stream->compresses = head->compresses;
     head_check(stream);
     caller_admit(stream);
@@ -400,7 +401,7 @@ static void message_inflate(struct grpc_stream *stream)
 {
     struct grpc_session *session = stream->session;
     struct text *text = &stream->in.text;
-    const size_t most = session->front->message_bytes_max;
+    const size_t most = stream->call.message_bytes_max;
     const enum inflate_result result =
         session->inflated_bytes < INFLATED_BYTES_MAX ? inflate_text(text, most) : INFLATE_NO_MEMORY;
 
@@ -440,7 +441,7 @@ static void message_deliver(struct grpc_stream *stream)
 static bool message_handle(struct grpc_stream *stream, enum envelope_event event)
 {
     const struct grpc_method *method = stream->call.method;
-    const size_t most = stream->session->front->message_bytes_max;
+    const size_t most = stream->call.message_bytes_max;
 
     switch (event) {
     case ENVELOPE_MORE:
@@ -466,7 +467,7 @@ static bool message_handle(struct grpc_stream *stream, enum envelope_event event
 
 void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n)
 {
-    const size_t most = stream->session->front->message_bytes_max;
+    const size_t most = stream->call.message_bytes_max;
 
     while (!stream->ended && n > 0) {
         if (stream->call.method->unary && envelope_is_complete(&stream->in)) {

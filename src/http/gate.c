@@ -194,6 +194,12 @@ void gate_pass(h2o_req_t *req, struct loop *loop)
     }
     struct caller *caller = caller_new(req);
     const bool is_public = passing.row->rights == RIGHTS_PUBLIC;
+    if (is_public && req->entity.len > PUBLIC_BODY_BYTES_MAX) {
+        respond_error(req, loop, 413, "body_too_large",
+                      "at a path that needs no identity, the body may have 8 KiB",
+                      OUTCOME_NOT_APPLIED);
+        return;
+    }
     h2o_iovec_t token =
         !is_public && rights->token_find != NULL ? rights->token_find(req) : (h2o_iovec_t){0};
     const ssize_t at = is_public || token.len > 0

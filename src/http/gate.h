@@ -10,6 +10,8 @@
 #include "http/caller.h"
 
 #define RIGHTS_PUBLIC 0 /* Anybody may ask, and credentials are not looked at */
+/* Of a body or a message to such a route. The longest name and password fit, however they are escaped */
+#define PUBLIC_BODY_BYTES_MAX 8192
 
 struct route_right {
     const char *path; /* A * at the end stands for the rest, which may be empty */

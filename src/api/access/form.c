@@ -2,6 +2,7 @@
 #include "api/access/form.h"
 
 #include "http/body_fault.h"
+#include "http/json_tree.h"
 #include "security/password.h"
 
 #include <stdarg.h>
@@ -94,6 +95,10 @@ json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members)
     }
     if (text.len >= strlen(BOM) && memcmp(text.base, BOM, strlen(BOM)) == 0) {
         text = h2o_iovec_init(text.base + strlen(BOM), text.len - strlen(BOM));
+    }
+    if (!json_tree_fits(text.base, text.len)) {
+        respond_error(req, loop, 413, "body_too_large", JSON_TREE_REFUSAL, OUTCOME_NOT_APPLIED);
+        return NULL;
     }
     json_error_t error = {0};
     json_t **body = h2o_mem_alloc_shared(&req->pool, sizeof(*body), body_dispose);

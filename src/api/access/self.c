@@ -4,9 +4,6 @@
 #include "api/access/submit.h"
 #include "http/passwords.h"
 
-/* Anybody may send one, so that it is not parsed unless it is small. */
-#define LOGIN_BYTES_MAX 8192
-
 static void login_checked(struct request *request, const struct password_answer *answer)
 {
     struct loop *loop = request->loop;
@@ -31,11 +28,6 @@ static bool login_read(h2o_req_t *req, struct loop *loop, h2o_iovec_t *ret_name,
                        h2o_iovec_t *ret_password)
 {
     const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
-    if (req->entity.len > LOGIN_BYTES_MAX) {
-        respond_error(req, loop, 413, "body_too_large", "the body may have 8 KiB",
-                      OUTCOME_NOT_APPLIED);
-        return false;
-    }
     const json_t *body = form_body(req, loop, "user, password");
     if (body == NULL) {
         return false;

@@ -3,6 +3,7 @@
 #include "api/consul/session_body.h"
 
 #include "api/consul/duration.h"
+#include "http/json_tree.h"
 #include "raft/replica.h"
 
 #include <jansson.h>
@@ -152,10 +153,13 @@ int session_body_read(const char *bytes, size_t n, const char *node,
                       struct session_body *ret_body, char error_text[static 160])
 {
     json_error_t error = {0};
-    json_t *root = n == 0 ? json_object() : json_loadb(bytes, n, JSON_DECODE_ANY, &error);
     int status;
 
     *ret_body = (struct session_body){0};
+    if (!json_tree_fits(bytes, n)) {
+        return refuse(error_text, 413, "Request body is too large: %s", JSON_TREE_REFUSAL);
+    }
+    json_t *root = n == 0 ? json_object() : json_loadb(bytes, n, JSON_DECODE_ANY, &error);
     if (!json_is_object(root) && !json_is_null(root)) {
         status = refuse(error_text, 400, "Request decode failed: %.100s",
                         root == NULL ? error.text : "the body is no object");

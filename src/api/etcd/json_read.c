@@ -2,6 +2,8 @@
 #include "api/etcd/json_read.h"
 
 #include "http/base64.h"
+#include "http/json_tree.h"
+#include "raft/replica.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -50,6 +52,10 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
         return json_object();
     }
     const size_t mark = n >= strlen(BOM) && memcmp(text, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0;
+    if (!json_tree_fits(text + mark, n - mark)) {
+        json_fault(reader, "%s", etcd_error_text(ETCD_TOO_LARGE));
+        return NULL;
+    }
     body = json_loadb(text + mark, n - mark, JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY, &error);
     if (body == NULL) {
         const char *quote = strstr(error.text, " near '"); /* It may be a password */
@@ -317,6 +323,11 @@ static void *items_make(struct json_reader *reader, const json_t *object, const 
     }
     if (!json_is_array(list)) {
         json_fault(reader, "json: cannot unmarshal the value of \"%s\" into a list", name);
+        return NULL;
+    }
+    reader->n_items += json_array_size(list);
+    if (reader->n_items > 3 * COMMAND_OPS_MAX) {
+        json_fault(reader, "%s", etcd_error_text(ETCD_TOO_MANY_OPS));
         return NULL;
     }
     items = arena_take_zeros(reader->arena, json_array_size(list), size);

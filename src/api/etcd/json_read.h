@@ -12,6 +12,7 @@
 struct json_reader {
     struct arena *arena;
     unsigned depth; /* Of the transaction that is being read */
+    size_t n_items; /* Compares and operations of all transactions so far */
     int code;       /* gRPC's code of the fault; 0: there is none */
     char fault[160];
 };

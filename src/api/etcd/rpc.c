@@ -67,6 +67,9 @@ static void admit(struct grpc_call *call)
         rpc_fail(call, ETCD_NO_LEADER);
         return;
     }
+    if (row->rights == RIGHTS_PUBLIC && call->message_bytes_max > PUBLIC_BODY_BYTES_MAX) {
+        call->message_bytes_max = PUBLIC_BODY_BYTES_MAX;
+    }
     const enum verdict verdict = gate_check(call->loop, &call->caller, row, post, path);
     if (verdict != VERDICT_ALLOWED) {
         rpc_fail(call, permit_error(call->loop, &call->caller, verdict));

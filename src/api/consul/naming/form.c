@@ -3,6 +3,7 @@
 
 #include "api/consul/duration.h"
 #include "base/utf8.h"
+#include "http/json_tree.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -127,17 +128,28 @@ json_t *form_parse(struct form *form, h2o_iovec_t body)
 {
     if (body.len > BODY_BYTES_MAX) {
         form_fail(form, 413, "Request body is too large: the limit is %d bytes", BODY_BYTES_MAX);
+    } else if (!json_tree_fits(body.base, body.len)) {
+        form_fail(form, 413, "Request body is too large: " JSON_TREE_REFUSAL);
     }
     if (body.len == 0 || form->status != 0) {
         return NULL;
     }
     json_error_t error;
     json_t **root = h2o_mem_alloc_shared(form->pool, sizeof(*root), root_release);
+    form->root = root;
     *root = json_loadb(body.base, body.len, JSON_DECODE_ANY, &error);
     if (*root == NULL) {
         form_fail(form, 400, "Request decode failed: %s", error.text);
     }
     return of_type(form, *root, "the body", JSON_OBJECT);
+}
+
+void form_release(const struct form *form)
+{
+    if (form->root != NULL) {
+        json_decref(*form->root);
+        *form->root = NULL;
+    }
 }
 
 static bool is_named(const char *key, const char *name)

@@ -18,6 +18,7 @@ struct form {
     int status;           /* Of HTTP; 0: no error */
     char error[512];
     H2O_VECTOR(struct command_op) steps; /* Of COMMAND_NAMING */
+    json_t **root;                       /* Of the parsed body, in the pool */
 };
 
 void form_fail(struct form *form, int status, const char *format, ...)
@@ -32,6 +33,8 @@ const char *form_output(struct form *form, const char *text);
 
 /* The body as an object. NULL: it is empty, or wrong. All `object`s below may be NULL. */
 json_t *form_parse(struct form *form, h2o_iovec_t body);
+/* Frees the parsed body with its texts, so that a request that waits holds only its steps. */
+void form_release(const struct form *form);
 /* NULL: absent. Another type is an error. */
 json_t *form_member(struct form *form, json_t *object, const char *name, json_type type);
 /* Any member with another name is an error. NULL ends the names. */

@@ -252,6 +252,7 @@ static void writing_begin(struct request *request)
 
 void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true)
 {
+    form_release(form);
     struct request *request = query_check(req, loop) ? request_new(req, loop) : NULL;
     if (request == NULL) {
         return;
@@ -285,6 +286,7 @@ void naming_session_bind(struct request *request, uint64_t lease,
     request->own = writing;
     registration_of_session(&writing->form, form_parse(&writing->form, req->entity),
                             naming_agent(req), request->loop->server->options.name, lease);
+    form_release(&writing->form);
     if (writing->form.steps.size > 0) {
         bonds_check(request, &writing->form);
     }

@@ -1,0 +1,100 @@
+/* Bodies whose parsing would take much memory are refused, in every API. */
+#include "lib/cluster.h"
+#include "lib/grpc.h"
+#include "lib/http.h"
+#include "lib/port.h"
+#include "lib/test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REPEATS_MAX 4096 /* Of the operations in a transaction */
+
+static struct cluster *cluster;
+static char grpc_address[32], body[2 << 20];
+
+/* Appends the part n times, with commas between. Returns the end. */
+static char *list_write(char *end, const char *before, const char *part, size_t n,
+                        const char *after)
+{
+    end = stpcpy(end, before);
+    for (size_t i = 0; i < n; i++) {
+        end = stpcpy(stpcpy(end, i > 0 ? "," : ""), part);
+    }
+    return stpcpy(end, after);
+}
+
+static void expect(const char *method, const char *path, long status, const char *text)
+{
+    struct http_answer answer;
+    http_run(&(struct http_request){.method = method,
+                                    .address = cluster_address(cluster, 0),
+                                    .path = path,
+                                    .body = body,
+                                    .headers = {"Expect:"}},
+             &answer);
+    if (answer.status != status || strstr(answer.body, text) == NULL) {
+        fail_msg("%s: %ld %.200s", path, answer.status, answer.body);
+    }
+    http_free(&answer);
+}
+
+static void a_body_with_very_many_values_is_refused(void **state)
+{
+    list_write(body, "{\"unknown\":[", "{}", 40000, "]}");
+    expect("POST", "/v3/kv/range", 400, "too large");
+    expect("POST", "/v3/maintenance/hashkv", 400, "too large");
+    expect("PUT", "/v1/session/create", 413, "32768 objects");
+    expect("PUT", "/v1/agent/service/register", 413, "32768 objects");
+    expect("PUT", "/roles/one", 413, "32768 objects");
+    expect("POST", "/v3/watch", 400, "too large");
+}
+
+static void the_largest_transaction_of_etcd_is_taken(void **state)
+{
+    const char *compare = "{\"key\":\"YQ==\",\"target\":\"MOD\",\"result\":0,\"mod_revision\":0}";
+    const char *get = "{\"request_range\":{\"key\":\"YQ==\",\"limit\":1,\"keys_only\":true}}";
+    char *end = list_write(body, "{\"compare\":[", compare, REPEATS_MAX, "]");
+    end = list_write(end, ",\"success\":[", get, REPEATS_MAX, "]");
+    list_write(end, ",\"failure\":[", get, REPEATS_MAX, "]}");
+    expect("POST", "/v3/kv/txn", 200, "succeeded");
+}
+
+static void routes_without_an_identity_take_small_bodies(void **state)
+{
+    static const char *const methods[] = {"/etcdserverpb.Auth/Authenticate",
+                                          "/etcdserverpb.Cluster/MemberList",
+                                          "/grpc.health.v1.Health/Check"};
+    list_write(body, "{\"password\":\"", "a", 5000, "\"}");
+    expect("POST", "/login", 413, "8 KiB");
+    expect("POST", "/v3/auth/authenticate", 400, "8 KiB");
+    expect("POST", "/v3/cluster/member/list", 400, "8 KiB");
+    struct grpc_client *client = grpc_client_open(grpc_address);
+    for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
+        struct grpc_result result = grpc_client_unary(client, methods[i], body, strlen(body));
+        free(result.bytes);
+        assert_int_equal(result.code, 8);
+    }
+    grpc_client_close(client);
+}
+
+static int set_up(void **state)
+{
+    static char flag[64];
+    static const char *const flags[] = {flag, NULL};
+    snprintf(grpc_address, sizeof(grpc_address), "127.0.0.1:%u", port_free());
+    snprintf(flag, sizeof(flag), "--etcd-listen=%s", grpc_address);
+    cluster = cluster_start(1, flags);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_body_with_very_many_values_is_refused),
+        cmocka_unit_test(the_largest_transaction_of_etcd_is_taken),
+        cmocka_unit_test(routes_without_an_identity_take_small_bodies),
+    };
+    return cmocka_run_group_tests(tests, set_up, cluster_teardown);
+}
