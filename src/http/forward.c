@@ -21,3 +21,9 @@ bool forward_wanted(const h2o_req_t *req, const struct loop *loop)
     }
     return wanted;
 }
+
+bool forward_confirms(const h2o_req_t *req, struct loop *loop)
+{
+    loop_view_renew(loop);
+    return loop->view.role == REPLICA_LEADER || forward_wanted(req, loop);
+}

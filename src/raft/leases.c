@@ -266,13 +266,6 @@ static void keys_expire(struct replica *replica)
 
 /* ---- Renewals ---- */
 
-/* Whether this node knows the times, and surely leads: otherwise another leader may end the lease. */
-static bool leases_known(const struct replica *replica)
-{
-    return replica->leases.entries != NULL &&
-           lease_until_ms(&replica->lease, &replica->driver) > replica_now_ms(replica);
-}
-
 /* NULL: the lease is over, or unknown. */
 static struct leases_entry *entry_lasting(const struct leases *leases, uint64_t id)
 {
@@ -283,7 +276,7 @@ static struct leases_entry *entry_lasting(const struct leases *leases, uint64_t 
 bool leases_renew(struct replica *replica, uint64_t id)
 {
     const struct leases *leases = &replica->leases;
-    struct leases_entry *entry = leases_known(replica) ? entry_lasting(leases, id) : NULL;
+    struct leases_entry *entry = leases->entries != NULL ? entry_lasting(leases, id) : NULL;
     if (entry != NULL) {
         entry->ends_ms = end_after(leases, entry->ttl_ms);
     }
@@ -397,14 +390,45 @@ static void get_take(struct replica *replica, struct replica_operation *operatio
                                             : REPLICA_STOPPED);
 }
 
-void leases_take(struct replica *replica, struct replica_operation *operation)
+static void question_answer(struct replica *replica, struct replica_operation *operation)
 {
-    if (!leases_begin(replica) || !leases_known(replica)) {
-        queue_return(replica, operation, replica_not_leader_status(replica));
-    } else if (operation->type == REPLICA_LEASE_RENEW) {
+    if (operation->type == REPLICA_LEASE_RENEW) {
         renew_take(replica, operation);
     } else {
         get_take(replica, operation);
+    }
+}
+
+static void question_confirmed(void *owner, int status, raft_index index)
+{
+    struct replica_operation *operation = owner;
+    struct replica *replica = operation->replica_;
+    (void)index;
+    if (status == 0 && leases_begin(replica)) {
+        question_answer(replica, operation);
+    } else {
+        queue_return(replica, operation, replica_not_leader_status(replica));
+    }
+}
+
+/* A client that hears of the end of its lease gives up its keys and locks. So a majority first confirms that no
+ * other leader has granted it. */
+void leases_take(struct replica *replica, struct replica_operation *operation)
+{
+    const uint64_t id = operation->lease->id;
+    if (leases_begin(replica) && status_leads(replica) &&
+        entry_lasting(&replica->leases, id) != NULL) {
+        question_answer(replica, operation);
+        return;
+    }
+    if (operation->type == REPLICA_LEASE_RENEW) {
+        (void)leases_renew(replica, id); /* It must not end during the wait */
+    }
+    operation->replica_ = replica;
+    int rv = driver_read(&replica->driver, question_confirmed, operation);
+    if (rv != 0) {
+        queue_return(replica, operation,
+                     rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
     }
 }
 

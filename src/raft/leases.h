@@ -58,7 +58,7 @@ void leases_postponed(struct replica *replica, const struct replica_operation *w
 /* Forgets everything: this node does not lead, or ends. Waiting renewals return with the status. */
 void leases_forget(struct replica *replica, int status);
 
-/* Gives the lease its full time again. False: it is over, or this node does not know. */
+/* Gives the lease its full time again. False: it is over, or this node measures no time. */
 bool leases_renew(struct replica *replica, uint64_t id);
 /* False: the lease has ended. */
 bool leases_last(const struct replica *replica, uint64_t id);

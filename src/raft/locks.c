@@ -214,7 +214,9 @@ void locks_lease_ended(struct replica *replica, uint64_t lease)
 }
 
 /* Returns the writes that have waited long enough, and those whose own lease is over: a requester
- * that has gone away ends it. Renews the leases of the others. */
+ * that has gone away ends it. Renews the leases of the others.
+ *
+ * A leader in doubt refuses nothing by its own state. It proposes the write, and the log decides. */
 static struct lock_queue **waits_end(struct replica *replica, struct lock_queue **place,
                                      uint64_t now)
 {
@@ -227,12 +229,13 @@ static struct lock_queue **waits_end(struct replica *replica, struct lock_queue 
         size_t at;
         uint64_t lease = lock_of(operation, &at).lease;
         locks->n--;
-        if (now >= operation->wait_until_ms) {
-            queue_return(replica, operation, REPLICA_REFUSED);
-        } else if (!leases_renew(replica, lease) && !leases_last(replica, lease)) {
-            queue_return(replica, operation, REPLICA_NO_LEASE);
-        } else {
+        const bool is_late = now >= operation->wait_until_ms;
+        if (!is_late && (leases_renew(replica, lease) || leases_last(replica, lease))) {
             queue_insert(locks, queue, operation);
+        } else if (!status_leads(replica)) {
+            propose_take(replica, operation);
+        } else {
+            queue_return(replica, operation, is_late ? REPLICA_REFUSED : REPLICA_NO_LEASE);
         }
         operation = next;
     }

@@ -293,7 +293,11 @@ static void driver_failed(void *context, const char *reason)
 static int message_send(void *context, const struct raft_message *message, driver_sent done,
                         void *owner)
 {
-    return wire_send(((struct replica *)context)->wire, message, done, owner);
+    struct replica *replica = context;
+    if (message->type == RAFT_TIMEOUT_NOW) {
+        status_refresh(replica); /* Other threads must lose the lease first */
+    }
+    return wire_send(replica->wire, message, done, owner);
 }
 
 const struct driver_callbacks replica_loop_driver_callbacks = {

@@ -447,6 +447,14 @@ void replica_stop(struct replica *replica)
 
 /* ---- What other threads call ---- */
 
+/* With or without the lease: a handover that is under way may fail. */
+static bool has_leader_role(const struct replica *replica)
+{
+    struct replica_status status;
+    replica_status(replica, &status);
+    return status.role == REPLICA_LEADER;
+}
+
 static bool has_other_voter(const struct replica *replica)
 {
     struct replica_status status;
@@ -466,7 +474,7 @@ bool replica_hand_over(struct replica *replica)
     struct replica_operation *operation = replica_change_new(REPLICA_TRANSFER, &change);
     struct inbox *reply = inbox_new();
     bool done = false;
-    if (operation != NULL && reply != NULL && replica_is_leader(replica) &&
+    if (operation != NULL && reply != NULL && has_leader_role(replica) &&
         has_other_voter(replica)) {
         operation->reply = reply;
         if (replica_submit(replica, operation) == 0) {
@@ -478,7 +486,7 @@ bool replica_hand_over(struct replica *replica)
             done = operation->status == 0 || operation->status == REPLICA_NOT_LEADER;
         }
     } else {
-        done = !replica_is_leader(replica);
+        done = !has_leader_role(replica);
     }
     replica_operation_free(operation);
     inbox_free(reply);

@@ -342,7 +342,8 @@ bool replica_is_leader(const struct replica *replica);
     X(REPLICA_OBSTACLE_CATCHING_UP, "catching_up",                                                 \
       "the node is still applying entries that were committed before it started")                  \
     X(REPLICA_OBSTACLE_NO_ADDRESS, "no_address", "the leader's client address is not yet known")   \
-    X(REPLICA_OBSTACLE_UNCONFIRMED, "unconfirmed", "the leader has not yet established its term")
+    X(REPLICA_OBSTACLE_UNCONFIRMED, "unconfirmed",                                                 \
+      "the leader is not confirmed: it is new, or hands over")
 
 enum replica_obstacle {
 #define X(id, name, sentence) id,

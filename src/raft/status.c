@@ -62,6 +62,11 @@ raft_id status_leader(const struct replica *replica)
     return leader_is_silent(replica) ? 0 : id;
 }
 
+bool status_leads(const struct replica *replica)
+{
+    return lease_until_ms(&replica->lease, &replica->driver) > replica_now_ms(replica);
+}
+
 static void fill_contact(const struct replica *replica, raft_id id, struct replica_member *member)
 {
     const struct driver *driver = &replica->driver;

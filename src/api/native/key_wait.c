@@ -107,7 +107,7 @@ static void not_modified(h2o_req_t *req, struct loop *loop, const struct key_wai
  * new. */
 static void leader_ask(h2o_req_t *req, struct loop *loop, struct key_wait *wait)
 {
-    if (forward_wanted(req, loop)) {
+    if (forward_confirms(req, loop)) {
         wait->query.level = URI_LEVEL_CONSISTENT;
         key_ask(req, loop, wait);
     } else {

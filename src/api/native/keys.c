@@ -75,7 +75,7 @@ bool key_is_answered_here(h2o_req_t *req, struct loop *loop, struct uri_query *q
 {
     if (!replica_is_leader(loop->server->options.replica) &&
         (query->level != URI_LEVEL_STALE || !young_enough(loop, query))) {
-        if (forward_wanted(req, loop)) {
+        if (forward_confirms(req, loop)) {
             query->level = URI_LEVEL_CONSISTENT;
             return true;
         }

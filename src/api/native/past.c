@@ -133,7 +133,7 @@ void past_is_ahead(struct request *request, uint64_t applied,
         snprintf(message, sizeof(message), "the store is at revision %" PRIu64, applied);
         respond_error(request_take(request), loop, 400, "future_revision", message,
                       OUTCOME_NOT_APPLIED);
-    } else if (forward_wanted(request->req, loop)) {
+    } else if (forward_confirms(request->req, loop)) {
         past->again = again;
         request_submit_consistent(request, confirmed);
     } else {

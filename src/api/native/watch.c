@@ -175,7 +175,7 @@ static void leader_ask(struct long_poll *poll)
     h2o_req_t *req = waiter_take(&poll->waiter);
     struct request *request;
 
-    if (!forward_wanted(req, loop)) {
+    if (!forward_confirms(req, loop)) {
         respond_redirect(req, loop);
     } else if ((request = request_new(req, loop)) != NULL) {
         request->own = poll;

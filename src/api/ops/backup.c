@@ -198,13 +198,17 @@ static void caught_up(struct request *request, const struct replica_operation *o
     }
 }
 
-/* A follower makes a new backup itself if the client would lose its credentials at a redirect. */
+/* A follower makes a new backup itself if the client would lose its credentials at a redirect. So does a leader
+ * without its lease, or for the level `consistent`. */
 static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
 {
     struct request *request;
 
-    if (query->id != 0 || h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) == -1 ||
-        !forward_wanted(req, loop)) {
+    loop_view_renew(loop);
+    const bool is_made_here = loop->view.role == REPLICA_LEADER ||
+                              (h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) != -1 &&
+                               forward_wanted(req, loop));
+    if (query->id != 0 || !is_made_here) {
         respond_redirect(req, loop);
     } else if ((request = request_new(req, loop)) != NULL) {
         request_submit_consistent(request, caught_up);
@@ -227,14 +231,16 @@ void backup_endpoint(h2o_req_t *req, struct loop *loop)
                             OUTCOME_NONE);
         return;
     }
+    const bool is_current =
+        query.level == URI_LEVEL_STALE || (query.level == URI_LEVEL_DEFAULT && status.leads);
     int error = BACKUPS_GONE;
-    if (query.id != 0 || query.level == URI_LEVEL_STALE || replica_is_leader(options->replica)) {
+    if (query.id != 0 || is_current) {
         error = backup_stream_open(options->backups, status.cluster_id, query.id,
                                    (uint32_t)query.part, &stream);
     }
     /* An interrupted backup goes on where it was begun, whoever leads by then. */
     if (error == BACKUPS_GONE && query.level != URI_LEVEL_STALE &&
-        !replica_is_leader(options->replica)) {
+        (query.id == 0 ? !is_current : !status.leads)) {
         leader_ask(req, loop, &query);
     } else if (error != 0) {
         respond_refusal(req, loop, error);

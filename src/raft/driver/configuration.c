@@ -164,7 +164,10 @@ int driver_transfer(struct driver *driver, raft_id id)
 
 /* Asks the core only when the log is at rest. Otherwise it sends TimeoutNow at the first
  * confirmation, even of an old entry. A voter that is still storing later entries ignores that
- * message, and all wait until the core gives up. */
+ * message, and all wait until the core gives up.
+ *
+ * TimeoutNow may arrive long after that. So an empty entry follows a transfer that has failed. A
+ * successor with that entry ignores the message, and one without it gets no majority. */
 void driver_transfer_check(struct driver *driver)
 {
     raft_id id = driver->successor;
@@ -176,6 +179,8 @@ void driver_transfer_check(struct driver *driver)
     if (raft_match_index(&driver->raft, id, &match) == 0 && match == last &&
         raft_commit_index(&driver->raft) == last) {
         driver->successor = 0;
+        driver->handover_index = last + 1;
+        driver->barrier_due = true;
         struct raft_event event = {.type = RAFT_TRANSFER, .transfer.server_id = id};
         if (driver_step(driver, &event) != 0) {
             log_warning("leadership cannot be handed over", LOG_HEX("raft_id", id));

@@ -510,7 +510,7 @@ static void submit_barrier(struct driver *driver)
 
 void driver_flush(struct driver *driver)
 {
-    if (driver->barrier_due && driver_is_leader(driver)) {
+    if (driver->barrier_due && driver_is_leader(driver) && !driver_transferring(driver)) {
         submit_barrier(driver);
     }
     if (driver->closing || driver->failed || driver->persisted <= driver->raft.last_stored) {

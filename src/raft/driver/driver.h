@@ -165,7 +165,7 @@ struct driver {
     uint64_t appends_begun;   /* Writes to the disk */
     uint64_t appends_done;
     enum driver_fitness fitness; /* See driver_set_fitness */
-    bool barrier_due; /* This node leads, and must still propose the first entry of its term */
+    bool barrier_due; /* This node leads, and must still propose election_index or handover_index */
     bool committing;
     bool closing;
     bool failed;
@@ -174,6 +174,9 @@ struct driver {
     raft_id promoting;      /* The server that is caught up to become a voter; 0: none */
     raft_id successor;      /* Receives leadership once the log is at rest; 0: nobody */
     uint64_t successor_until_ms;
+    /* First entry after the last TimeoutNow. Until it is committed, the successor may take over at
+     * any moment */
+    raft_index handover_index;
     struct driver_peer peers[DRIVER_PEERS_MAX];
     size_t n_peers;
     uint64_t nonce; /* Number of the newest read round */
@@ -240,6 +243,8 @@ int driver_snapshot(struct driver *driver, raft_index index, unsigned trailing, 
 
 /* Calls `done` once a read of the local state is linearizable. 0, RAFT_NOTLEADER or RAFT_NOMEM. */
 int driver_read(struct driver *driver, driver_read_done done, void *owner);
+/* Whether a majority of the voters has answered that read round, or a later one. */
+bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce);
 
 /* Only one change of the configuration at a time: RAFT_CANTCHANGE while another is under way. */
 int driver_server_add(struct driver *driver, raft_id id, const char *address, int role);

@@ -80,7 +80,8 @@ uint64_t lease_until_ms(const struct lease *lease, const struct driver *driver)
     if (is_only_voter(driver)) {
         return LEASE_FOR_EVER;
     }
-    if (lease->settled != lease->doubts) {
+    if (lease->settled != lease->doubts || driver_transferring(driver) ||
+        driver->applied < driver->handover_index) {
         return 0;
     }
     const uint64_t followed_ms = driver_majority_followed_ms(driver);

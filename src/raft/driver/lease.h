@@ -11,6 +11,9 @@
  * After a pause of the loop, old messages in the sockets look like new ones. So leadership is then
  * in doubt, until a majority has answered a question that was sent after the pause.
  *
+ * A successor waits for no timeout. So the lease ends when a handover begins. After one that has
+ * failed, it returns only when the successor can no longer take over: see driver_transfer_check.
+ *
  * Raft loop, except lease_clock_ms. Nothing here fails. */
 #ifndef TIERKV_RAFT_DRIVER_LEASE_H
 #define TIERKV_RAFT_DRIVER_LEASE_H

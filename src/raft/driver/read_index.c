@@ -41,7 +41,7 @@ static void begin_round(struct driver *driver)
     }
 }
 
-static bool confirmed_by_majority(struct driver *driver, uint64_t nonce)
+bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
     unsigned voters = 0;
@@ -78,7 +78,7 @@ void driver_reads_serve(struct driver *driver)
             read->index = driver->election_index;
         }
         if (!read->confirmed) {
-            read->confirmed = confirmed_by_majority(driver, read->nonce);
+            read->confirmed = driver_round_is_confirmed(driver, read->nonce);
         }
         if (!read->confirmed || driver->applied < read->index) {
             break;
