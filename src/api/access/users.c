@@ -158,17 +158,32 @@ static void token_add(h2o_req_t *req, struct loop *loop, struct submission *subm
     }
 }
 
-static void token_remove(h2o_req_t *req, struct loop *loop, const char *id,
-                         struct submission *submission)
+/* In the request's pool. */
+struct token_removal {
+    struct submission submission;
+    const char *id;
+};
+
+/* This node has applied all tokens that were added before the request came. */
+static void token_find(struct request *request, const struct replica_operation *operation)
 {
-    if (!form_is_taken(req, loop, "DELETE")) {
+    struct token_removal *removal = request->own;
+    struct submission *submission = &removal->submission;
+    struct loop *loop = request->loop;
+
+    if (operation->status != 0) {
+        respond_replica_error(request, operation->status, false);
+        return;
+    }
+    h2o_req_t *req = request_take(request);
+    if (!caller_may(req, loop, RIGHT_ADMIN, (struct scope){.shape = SCOPE_CLUSTER})) {
         return;
     }
     const struct grants_user *user = grants_user(loop_grants(loop), submission->change.name);
     for (size_t i = 0; user != NULL && i < user->n_tokens; i++) {
         char own[TOKEN_ID_BYTES];
         access_token_id(&user->tokens[i], own);
-        if (strcmp(own, id) == 0) {
+        if (strcmp(own, removal->id) == 0) {
             submission->change.verb = GRANTS_TOKEN_REMOVE;
             submission->change.token =
                 memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(user->tokens[i])), &user->tokens[i],
@@ -178,6 +193,19 @@ static void token_remove(h2o_req_t *req, struct loop *loop, const char *id,
         }
     }
     access_refuse(req, loop, user == NULL ? GRANTS_NO_USER : GRANTS_NO_TOKEN);
+}
+
+static void token_remove(h2o_req_t *req, struct loop *loop, const char *id,
+                         const struct submission *submission)
+{
+    struct request *request = form_is_taken(req, loop, "DELETE") ? request_new(req, loop) : NULL;
+    if (request == NULL) {
+        return;
+    }
+    struct token_removal *removal = h2o_mem_alloc_pool(&req->pool, sizeof(*removal));
+    *removal = (struct token_removal){.submission = *submission, .id = id};
+    request->own = removal;
+    request_submit_consistent(request, token_find);
 }
 
 void users_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)

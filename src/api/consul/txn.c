@@ -443,8 +443,9 @@ static void txn_start(h2o_req_t *req, struct loop *loop, struct txn *txn)
             op->tree->values = true;
             op->tree->done = tree_known;
         }
-        if (txn_verb_writes(op->verb) && txn->poll.options.level == URI_LEVEL_STALE) {
-            txn->poll.options.level = URI_LEVEL_DEFAULT;
+        if (txn_verb_writes(
+                op->verb)) { /* It may fail, or find nothing to change, by what it reads */
+            txn->poll.options.level = URI_LEVEL_CONSISTENT;
         }
     }
     txn->poll.options.index = 0;

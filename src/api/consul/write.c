@@ -2,7 +2,7 @@
  *
  * In Consul a PUT that changes nothing takes no index, and wakes nobody. So the present value is read first. If it
  * differs, the write carries a guard that the key is still as it was read; otherwise the comparison is repeated,
- * ATTEMPTS_MAX times at most. If it is equal, the leader confirms that this is the present value.
+ * ATTEMPTS_MAX times at most. If it is equal, a read index confirms that this is the present value, also on the leader.
  *
  * A caller that may not read the key always writes: the index must not tell whether it has guessed the value.
  *
@@ -414,7 +414,6 @@ void kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     if (!acquires && !caller_has(loop, caller_of(req), RIGHT_READ, scope)) {
         write.attempts = ATTEMPTS_MAX;
     }
-    write.is_confirmed = replica_is_leader(loop->server->options.replica);
     write.session = query_value(req, acquires ? "acquire" : "release");
     write.lease =
         write.session.len > 0 ? session_id_read(write.session.base, write.session.len) : 0;

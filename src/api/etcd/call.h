@@ -82,6 +82,11 @@ struct call {
     const struct etcd_range *range_request;
     struct span span; /* Of that */
     uint64_t compact_revision;
+    struct {
+        enum replica_operation_type type;
+        uint64_t id;
+        bool is_confirmed; /* This node has applied what was committed when the request came */
+    } member_change;
     const char *password_hash;
     struct lease_permit lease_permit;
     bool *foreign; /* For each lease of a list: the caller does not see it */

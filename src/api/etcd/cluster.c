@@ -134,55 +134,44 @@ static enum etcd_error change_check(const struct replica_status *status,
     return type == REPLICA_PROMOTE && is_voter ? ETCD_NO_LEARNER : ETCD_OK;
 }
 
-static enum step change_send(struct call *call, enum replica_operation_type type)
-{
-    struct request *request = steps_of(call)->request;
+static enum step change_begin(struct call *call);
 
-    request->no_timeout = true;
-    call->operation = replica_change_new(type, request->change);
-    call->resume = changed;
-    return STEP_SUBMIT;
+static enum step change_confirmed(struct call *call)
+{
+    call->member_change.is_confirmed = true;
+    return call->status == 0 ? change_begin(call)
+                             : etcd_call_fail(call, etcd_call_error_of_replica(call->status));
 }
 
-static enum step removal_send(struct call *call)
-{
-    return change_send(call, REPLICA_REMOVE);
-}
-
-static enum step promotion_send(struct call *call)
-{
-    return change_send(call, REPLICA_PROMOTE);
-}
-
-static enum step transfer_send(struct call *call)
-{
-    return change_send(call, REPLICA_TRANSFER);
-}
-
-static enum step refused(struct call *call)
-{
-    (void)call;
-    return STEP_DONE; /* call->error says why */
-}
-
-void cluster_change(struct call *call, enum replica_operation_type type, int64_t id)
+static enum step change_begin(struct call *call)
 {
     struct request *request = steps_of(call)->request;
     struct replica_status status;
 
     cluster_members(call, &status);
-    const struct replica_member *member = member_of(&status, (uint64_t)id);
-    call->error = change_check(&status, member, type);
-    if (call->error == ETCD_OK) {
-        request->change = calloc(1, sizeof(*request->change));
-        call->error = request->change == NULL ? ETCD_BUSY : ETCD_OK;
+    const struct replica_member *member = member_of(&status, call->member_change.id);
+    const enum etcd_error error = change_check(&status, member, call->member_change.type);
+    if (error != ETCD_OK && status.role == REPLICA_LEADER && !call->member_change.is_confirmed) {
+        call->resume = change_confirmed; /* Another leader may have changed the members */
+        return STEP_CONFIRM;
     }
-    if (call->error != ETCD_OK) {
-        call->resume = refused;
-        return;
+    if (error != ETCD_OK) {
+        return etcd_call_fail(call, error);
+    }
+    request->change = calloc(1, sizeof(*request->change));
+    if (request->change == NULL) {
+        return etcd_call_fail(call, ETCD_BUSY);
     }
     memcpy(request->change->name, member->name, sizeof(member->name));
-    call->resume = type == REPLICA_REMOVE    ? removal_send
-                   : type == REPLICA_PROMOTE ? promotion_send
-                                             : transfer_send;
+    request->no_timeout = true;
+    call->operation = replica_change_new(call->member_change.type, request->change);
+    call->resume = changed;
+    return STEP_SUBMIT;
+}
+
+void cluster_change(struct call *call, enum replica_operation_type type, int64_t id)
+{
+    call->member_change.type = type;
+    call->member_change.id = (uint64_t)id;
+    call->resume = change_begin;
 }

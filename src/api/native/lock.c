@@ -32,7 +32,8 @@
 /* In the request's pool. */
 struct taking {
     uint64_t lease;
-    bool is_made; /* The lease was made for this lock */
+    bool is_made;      /* The lease was made for this lock */
+    bool is_confirmed; /* This node has applied what was committed when the request came */
     uint64_t ttl_ms, wait_ms;
     const char *value;
     size_t value_len;
@@ -224,6 +225,8 @@ static void leased(struct request *request, const struct replica_operation *oper
     }
 }
 
+static void confirmed(struct request *request, const struct replica_operation *operation);
+
 static void present_read(struct request *request, int status, const struct tiers_record *record)
 {
     const struct taking *taking = request->own;
@@ -233,7 +236,9 @@ static void present_read(struct request *request, int status, const struct tiers
     if (status == 0) {
         tiers_record_release(record);
     }
-    if (is_data) {
+    if (is_data && !taking->is_confirmed) {
+        request_submit_consistent(request, confirmed);
+    } else if (is_data) {
         data_answer(request);
     } else if (status != 0 && status != TIERS_NOT_FOUND) {
         value_answer_error(request_take(request), loop, status);
@@ -254,6 +259,7 @@ static void confirmed(struct request *request, const struct replica_operation *o
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, true);
     } else if (permit_key(request, RIGHT_LOCK)) {
+        ((struct taking *)request->own)->is_confirmed = true;
         request_read(request);
     }
 }

@@ -175,6 +175,13 @@ static bool contradicts_another(const struct replica *replica,
     return false;
 }
 
+static void read_ignore(void *owner, int status, raft_index index)
+{
+    (void)owner;
+    (void)status;
+    (void)index;
+}
+
 void change_take(struct replica *replica, struct replica_operation *operation)
 {
     if (!driver_is_leader(&replica->driver)) {
@@ -205,19 +212,14 @@ void change_take(struct replica *replica, struct replica_operation *operation)
                               .turn = ++changes->turns,
                               .observes =
                                   joiner_of(operation) != NULL && operation->change->join.observer,
-                              .deadline_ms = replica_now_ms(replica) + ms_max};
+                              .deadline_ms = replica_now_ms(replica) + ms_max,
+                              .nonce = replica->driver.nonce + 1};
+    driver_read(&replica->driver, read_ignore, NULL);
     joins_end(replica, change);
     change_advance(replica);
 }
 
 /* ---- Who is alive ---- */
-
-static void read_ignore(void *owner, int status, raft_index index)
-{
-    (void)owner;
-    (void)status;
-    (void)index;
-}
 
 static bool is_voter(const struct driver *driver, raft_id id)
 {
@@ -347,6 +349,15 @@ static int change_step(struct replica *replica, struct change *change)
     }
 }
 
+/* Another leader may have changed the members. So "nothing to do" and "no such member" wait for a majority. */
+static int change_step_here(struct replica *replica, struct change *change)
+{
+    const int result = change_step(replica, change);
+    const bool is_in_doubt = (result == 0 || result == REPLICA_NO_MEMBER) && !change->logged &&
+                             !driver_round_is_confirmed(&replica->driver, change->nonce);
+    return is_in_doubt ? CHANGE_WAITS : result;
+}
+
 /* For a node that does not lead. The requester is sent to the new leader once it is known. Only a
  * transfer continues: the loss of leadership is its goal. */
 static int change_step_elsewhere(struct replica *replica, struct change *change)
@@ -441,7 +452,7 @@ void change_advance(struct replica *replica)
         if (!driver_is_leader(&replica->driver)) {
             result = change_step_elsewhere(replica, change);
         } else if (change_term_established(replica)) {
-            result = change_step(replica, change);
+            result = change_step_here(replica, change);
         }
         if (change->operation == NULL) {
             continue; /* The driver has failed and has returned all changes */

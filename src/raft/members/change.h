@@ -17,6 +17,7 @@ struct change {
     struct replica_operation *operation; /* NULL: this slot is free */
     uint64_t turn;                       /* The change with the lowest turn is served first */
     uint64_t deadline_ms;
+    uint64_t nonce;          /* First read round that began after the request came */
     bool row_proposed;       /* A row is proposed; false again once the table has changed */
     bool logged;             /* The log may contain a part of this change */
     bool join_ended;         /* It has ended a join of the member to remove */

@@ -2,7 +2,7 @@
  *
  * A heartbeat that changes no status is not logged. If this node sees the same status, it asks the leader
  * to renew the check's timer. That fails if the status has changed meanwhile (naming/draft.h). A critical
- * check has no such timer, so the node first makes sure that it is up to date. */
+ * check has no such timer. In either case the node looks again after a read index, before it answers. */
 #include "api/consul/naming/writes.h"
 
 #include "api/consul/answer.h"
@@ -22,7 +22,8 @@ struct writing {
     size_t n_steps; /* Without the one that permit_steps() adds */
     unsigned attempts;
     bool says_true;
-    bool is_current; /* This node has applied all that was committed when the request came */
+    bool is_current;  /* This node has applied all that was committed when the request came */
+    uint64_t renewed; /* The timer that a heartbeat has renewed; 0: none */
     /* Of a session */
     uint64_t lease;
     void (*bound)(struct request *request);
@@ -162,17 +163,6 @@ static void steps_submit(struct request *request)
 
 /* ---- Heartbeats ---- */
 
-static void timer_renewed(struct request *request, const struct replica_operation *operation)
-{
-    if (operation->status == REPLICA_NO_LEASE) {
-        steps_submit(request);
-    } else if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-    } else {
-        writing_finish(request);
-    }
-}
-
 static void state_confirmed(struct request *request, const struct replica_operation *operation)
 {
     if (operation->status != 0) {
@@ -183,6 +173,18 @@ static void state_confirmed(struct request *request, const struct replica_operat
     writing_begin(request);
 }
 
+static void timer_renewed(struct request *request, const struct replica_operation *operation)
+{
+    if (operation->status == REPLICA_NO_LEASE) {
+        steps_submit(request);
+    } else if (operation->status != 0) {
+        answer_replica_error(request, operation->status);
+    } else {
+        ((struct writing *)request->own)->renewed = operation->lease->id;
+        writing_begin(request);
+    }
+}
+
 static void heartbeat_take(struct request *request, const struct naming_catalog *catalog)
 {
     struct writing *writing = request->own;
@@ -191,7 +193,7 @@ static void heartbeat_take(struct request *request, const struct naming_catalog 
     const bool has_ttl = check != NULL && check->ttl_ms != 0;
     if (has_ttl && check->status != report.status) {
         steps_submit(request);
-    } else if (has_ttl && check->status != NAMING_CRITICAL) {
+    } else if (has_ttl && check->status != NAMING_CRITICAL && check->lease != writing->renewed) {
         request_submit(request, forwarded(replica_lease_new(REPLICA_LEASE_RENEW, check->lease)),
                        timer_renewed);
     } else if (!writing->is_current) {
