@@ -45,8 +45,8 @@
  * time. */
 #define ACCEPT_PAUSE_MS 100
 #define ACCEPT_WARN_MS  60000
-/* Maximum age of the known last contact with the leader. */
-#define CONTACT_MS_MAX 5
+/* How long a loop goes by what it knows about the age of the state. */
+#define AGE_RENEW_MS 5
 
 void loop_view_renew(struct loop *loop)
 {
@@ -67,23 +67,21 @@ void loop_view_renew(struct loop *loop)
         (size_t)snprintf(loop->view.term, sizeof(loop->view.term), "%" PRIu64, status.term);
 }
 
-bool loop_last_contact(struct loop *loop, uint64_t *ret_ms)
+uint64_t loop_state_age_ms(struct loop *loop)
 {
-    uint64_t now = clock_now_ms();
+    const struct replica *replica = loop->server->options.replica;
+    const uint64_t now = clock_now_ms();
     struct replica_status status;
 
-    if (now - loop->contact.renewed_ms >= CONTACT_MS_MAX) {
-        replica_status(loop->server->options.replica, &status);
-        loop->contact.renewed_ms = now;
-        loop->contact.at_ms = now - status.last_contact_ms;
-        loop->contact.known =
-            status.role == REPLICA_LEADER || status.last_contact_ms > 0 || status.leader_id != 0;
+    if (now - loop->age.renewed_ms >= AGE_RENEW_MS || loop->age.ms == UINT64_MAX) {
+        replica_status(replica, &status);
+        loop->age.renewed_ms = now;
+        loop->age.ms = status.state_age_ms;
     }
-    loop_view_renew(loop);
-    if (loop->contact.known) {
-        *ret_ms = loop->view.role == REPLICA_LEADER ? 0 : now - loop->contact.at_ms;
+    if (replica_is_leader(replica)) {
+        return 0;
     }
-    return loop->contact.known;
+    return loop->age.ms == UINT64_MAX ? UINT64_MAX : loop->age.ms + (now - loop->age.renewed_ms);
 }
 
 /* ---- Connections ---- */

@@ -140,9 +140,8 @@ struct loop {
     } view;
     struct { /* For stale reads; renewed every few milliseconds */
         uint64_t renewed_ms;
-        uint64_t at_ms;
-        bool known;
-    } contact;
+        uint64_t ms; /* Of the state, at that time */
+    } age;
     _Atomic bool stopping;        /* Any thread */
     _Atomic uint64_t drain_until; /* Any thread: monotonic ms */
 };
@@ -153,9 +152,8 @@ void connection_serve(struct connection *connection, bool is_http2);
 h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback);
 /* Updates the loop's view of the replica. */
 void loop_view_renew(struct loop *loop);
-/* Milliseconds since this node last heard from the leader; 0 on the leader. Never less than the
- * true time. Returns false if it has not heard from the leader yet. */
-bool loop_last_contact(struct loop *loop, uint64_t *ret_ms);
+/* See replica_status.state_age_ms. Never less than the true age. Ask before the read. */
+uint64_t loop_state_age_ms(struct loop *loop);
 
 /* Takes over the listening sockets, even if it fails. etcd_listeners: those that take gRPC, too; may be empty */
 int loop_open(struct loop *loop, struct http_server *server, const struct listeners *listeners,

@@ -83,6 +83,11 @@ void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait
     static const struct waiter_type type = {
         .end = waiter_ended, .look = rights_look, .disposed = waiter_unlink};
     struct topics *topics = &loop->watching->topics;
+
+    if (!waiting_has_leader(loop)) {
+        wait->ended(wait->context, req, loop, TOPIC_NO_LEADER);
+        return;
+    }
     struct topic_waiter *own = waiter_new(req, loop, sizeof(*own));
     if (own == NULL) {
         return;

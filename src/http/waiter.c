@@ -45,8 +45,8 @@ void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
     int status = waiting_admit(loop);
 
     if (status == REPLICA_NO_LEADER) {
-        respond_unavailable(req, loop, "no_leader", "no leader is known at the moment",
-                            OUTCOME_NONE);
+        respond_unavailable(req, loop, "no_leader",
+                            "this node knows no leader, or lags far behind it", OUTCOME_NONE);
         return NULL;
     }
     if (status != 0) {
@@ -121,7 +121,7 @@ void waiter_error(const struct waiter *waiter, enum waiter_end end, const char *
 {
     if (end == WAITER_NO_LEADER) {
         *ret_code = "no_leader";
-        *ret_message = "this node knows no leader: changes may be missing";
+        *ret_message = "this node knows no leader, or lags far behind it: changes may be missing";
     } else if (end == WAITER_DENIED) {
         *ret_code = waiter->status == SUBSCRIBER_UNKNOWN ? "unauthenticated" : "forbidden";
         *ret_message = waiter->status == SUBSCRIBER_UNKNOWN

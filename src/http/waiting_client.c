@@ -5,8 +5,11 @@
 #include "base/metrics.h"
 #include "http/watching_private.h"
 
-#define LOOK_MS 1000
-#define SLOT_MS 25
+#define LOOK_MS         1000
+#define SLOT_MS         25
+#define LEADER_CHECK_MS 50
+/* A busy node lags for longer than short election timeouts. */
+#define LAG_MS_LEAST 3000
 
 static void client_link(struct watching *watching, struct waiting_client *client, uint64_t at_ms)
 {
@@ -54,9 +57,33 @@ bool waiting_has_room(const struct loop *loop)
     return false;
 }
 
+uint64_t waiting_lag_ms_max(const struct loop *loop)
+{
+    const uint64_t ms = loop->server->options.leaderless_ms_max;
+
+    return ms > LAG_MS_LEAST ? ms : LAG_MS_LEAST;
+}
+
+bool waiting_has_leader(const struct loop *loop)
+{
+    struct watching *watching = loop->watching;
+    const uint64_t now = clock_now_ms();
+    struct replica_status status;
+
+    if (now >= watching->led_until_ms) {
+        replica_status(loop->server->options.replica, &status);
+        if (status.adrift_ms >= (status.leader_id != 0 ? waiting_lag_ms_max(loop)
+                                                       : loop->server->options.leaderless_ms_max)) {
+            return false;
+        }
+        watching->led_until_ms = now + LEADER_CHECK_MS;
+    }
+    return true;
+}
+
 int waiting_admit(const struct loop *loop)
 {
-    if (!watching_has_leader(loop->watching, clock_now_ms())) {
+    if (!waiting_has_leader(loop)) {
         return REPLICA_NO_LEADER;
     }
     return waiting_has_room(loop) ? 0 : REPLICA_BUSY;

@@ -11,7 +11,7 @@
 enum waiter_end {
     WAITER_TIME_OVER, /* Or the client has ended its side of the connection */
     WAITER_STOPPING,  /* The server stops */
-    WAITER_NO_LEADER, /* For three election timeouts: changes may be missing */
+    WAITER_NO_LEADER, /* See waiting_has_leader(): changes may be missing */
     WAITER_COMPACTED, /* The changes after its revision are gone; waiter->oldest says more */
     WAITER_AHEAD,     /* This node has not applied its revision, but the leader may have */
     WAITER_FAILED,    /* The history cannot be read; waiter->status is a REPLICA_ code */
@@ -37,6 +37,10 @@ void waiting_client_begin(struct loop *loop, struct waiting_client *client,
                           const struct waiting_client_type *type, uint64_t until_ms);
 void waiting_client_end(struct waiting_client *client);
 
+/* How far the state of a node that knows a leader may lag behind, before its watchers have to go elsewhere. */
+uint64_t waiting_lag_ms_max(const struct loop *loop);
+/* False: this node has known no leader for leaderless_ms_max, or has lagged behind it for too long. */
+bool waiting_has_leader(const struct loop *loop);
 /* Whether one more may wait for changes: 0, REPLICA_NO_LEADER or REPLICA_BUSY. */
 int waiting_admit(const struct loop *loop);
 /* The same, with or without a leader. */

@@ -10,8 +10,7 @@
 /* After the last waiter has left, the feed goes on for this time: most clients come again. */
 #define LINGER_MS 10000
 /* If the replica is busy */
-#define BEGIN_AGAIN_MS  100
-#define LEADER_CHECK_MS 50
+#define BEGIN_AGAIN_MS 100
 
 /* ---- The feed and the replica ---- */
 
@@ -114,26 +113,10 @@ static void inboxes_take(struct watching *watching)
 
 /* ---- The loop ---- */
 
-bool watching_has_leader(const struct watching *watching, uint64_t now)
+static void leader_check(struct watching *watching)
 {
-    return now - watching->leader_ms < watching->loop->server->options.leaderless_ms_max;
-}
-
-static void leader_check(struct watching *watching, uint64_t now)
-{
-    struct replica_status status;
-
-    if (hub_watchers(watching->hub) == 0 && watching->topics.n_waiters == 0) {
-        watching->leader_ms = now;
-    }
-    if (now < watching->next_check_ms || watching->leader_ms == now) {
-        return;
-    }
-    watching->next_check_ms = now + LEADER_CHECK_MS;
-    replica_status(watching->loop->server->options.replica, &status);
-    if (status.leader_id != 0 || status.role == REPLICA_LEADER) {
-        watching->leader_ms = now;
-    } else if (!watching_has_leader(watching, now)) {
+    if ((hub_watchers(watching->hub) > 0 || watching->topics.n_waiters > 0) &&
+        !waiting_has_leader(watching->loop)) {
         waiting_clients_end(watching, WAITER_NO_LEADER);
     }
 }
@@ -154,7 +137,7 @@ void watching_turn(struct loop *loop)
     if (watching->woken) {
         inboxes_take(watching);
     }
-    leader_check(watching, now);
+    leader_check(watching);
     waiting_clients_look(watching, now);
     if (watching->begin_ms != 0 && now >= watching->begin_ms) {
         begin_ask(watching);
@@ -208,7 +191,6 @@ int watching_open(struct loop *loop)
     watching->loop = loop;
     h2o_linklist_init_anchor(&watching->formers);
     h2o_linklist_init_anchor(&watching->catch_ups);
-    watching->leader_ms = clock_now_ms();
     watching->hub = hub_new(&options);
     watching->replies = inbox_new();
     if (watching->hub == NULL || watching->replies == NULL || topics_open(loop) != 0) {

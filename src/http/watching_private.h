@@ -26,14 +26,13 @@ struct watching {
     bool asking;           /* Where the feed begins. Then it must not end */
     struct question begin; /* That question */
     bool stopping;
-    uint64_t begin_ms;      /* When to ask again where the feed begins; 0: no need */
-    uint64_t idle_ms;       /* Since when nobody waits */
-    uint64_t leader_ms;     /* When a leader was last known */
-    uint64_t next_check_ms; /* For one */
+    uint64_t begin_ms; /* When to ask again where the feed begins; 0: no need */
+    uint64_t idle_ms;  /* Since when nobody waits */
 
     /* waiting_client.c */
     uint64_t tick; /* The last one that the wheel has done */
     unsigned spread;
+    uint64_t led_until_ms; /* Until then waiting_has_leader() holds without another look */
     struct waiting_client *slots[WATCHING_SLOTS];
 
     /* subscriber.c and history_reads.c */
@@ -45,8 +44,6 @@ struct watching {
     h2o_linklist_t catch_ups; /* Those that the replica has answered */
 };
 
-/* Whether a leader was known during the last leaderless_ms_max. */
-bool watching_has_leader(const struct watching *watching, uint64_t now);
 /* Takes over the operation, which may be NULL. Returns 0, or a REPLICA_ code: the question stays with the
  * caller. */
 int watching_ask(struct watching *watching, struct replica_operation *operation,

@@ -434,11 +434,11 @@ static void turn_settle(struct replica *replica)
     level_turn(replica);
     change_advance(replica);
     propose_resume(replica);
+    catch_up_turn(replica);
     forward_turn(replica);
     releases_turn(replica);
     propose_pump(replica);
     lease_settle(&replica->lease, &replica->driver);
-    catch_up_check(replica);
     historian_turn(replica);
     status_refresh(replica);
     queue_flush(&replica->queue);

@@ -38,7 +38,7 @@ static bool limit_reserve(_Atomic uint64_t *taken, uint64_t amount, uint64_t lim
 int replica_admit(struct replica *replica, const struct replica_operation *operation)
 {
     int ended = replica_loop_ended(&replica->loop);
-    if (ended != 0) {
+    if (ended != 0 || catch_up_is_probe(operation)) { /* A node sends one probe at a time */
         return ended;
     }
     bool write = operation->type == REPLICA_WRITE;
@@ -112,7 +112,9 @@ void queue_return(struct replica *replica, struct replica_operation *operation, 
     if (operation->type == REPLICA_WRITE) {
         atomic_fetch_sub(&queue->waiting_bytes, operation->command_bytes);
     }
-    atomic_fetch_sub(&queue->waiting_n, 1);
+    if (!catch_up_is_probe(operation)) {
+        atomic_fetch_sub(&queue->waiting_n, 1);
+    }
     if (operation->returned != NULL) {
         operation->returned(replica, operation);
         return;

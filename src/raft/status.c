@@ -3,6 +3,8 @@
 
 #include "raft/replica_private.h"
 
+#include "base/clock.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -139,7 +141,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
                                       : replica_now_ms(replica) - replica->catch_up.last_contact_ms;
     }
     status->proposals_waiting = atomic_load(&replica->queue.waiting_n);
-    status->caught_up = replica->catch_up.done;
+    status->caught_up = atomic_load(&replica->catch_up.current_ms) != 0;
     status->removed = atomic_load(&replica->status.removed);
     status->too_far_behind = replica->catch_up.too_far_behind;
     status->no_space = atomic_load(&replica->fitness.no_space);
@@ -188,6 +190,9 @@ void status_publish(struct replica *replica)
                    latest.leader_id != status->published.leader_id ||
                    latest.removed != status->published.removed ||
                    strcmp(latest.leader_http_address, status->published.leader_http_address) != 0;
+    if (status->settled_ms == 0 || (latest.leader_id == 0) != (status->published.leader_id == 0)) {
+        status->settled_ms = replica_now_ms(replica);
+    }
     status->published = latest;
     status->published_ms = replica_now_ms(replica);
     pthread_mutex_unlock(&status->mutex);
@@ -270,6 +275,21 @@ static void grow_old(struct replica_status *status, uint64_t age_ms, bool lapsed
     status->last_contact_ms = age_ms;
 }
 
+/* By the exact clock: an age must never be too low. */
+static void age_fill(const struct replica *replica, uint64_t settled_ms,
+                     struct replica_status *status)
+{
+    const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
+    const uint64_t since_ms = current_ms > settled_ms ? current_ms : settled_ms;
+    const uint64_t now_ms = clock_now_ms();
+    if (!status->leads) {
+        status->state_age_ms = current_ms == 0       ? UINT64_MAX
+                               : now_ms > current_ms ? now_ms - current_ms
+                                                     : 0;
+        status->adrift_ms = now_ms > since_ms ? now_ms - since_ms : 0;
+    }
+}
+
 void replica_status(const struct replica *replica, struct replica_status *ret_status)
 {
     const struct status *status = &replica->status;
@@ -280,12 +300,13 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
     pthread_mutex_t *mutex = (pthread_mutex_t *)(uintptr_t)&status->mutex;
     pthread_mutex_lock(mutex);
     *ret_status = status->published;
-    uint64_t published_ms = status->published_ms;
+    uint64_t published_ms = status->published_ms, settled_ms = status->settled_ms;
     pthread_mutex_unlock(mutex);
     uint64_t age_ms = now_ms > published_ms ? now_ms - published_ms : 0;
     grow_old(ret_status, age_ms, version % 2 == 1);
     ret_status->version = version;
     ret_status->leads = replica_is_leader(replica);
+    age_fill(replica, settled_ms, ret_status);
     ret_status->raft_silent =
         age_ms > SILENT_MS_LEAST && age_ms > replica->options.election_timeout_ms;
 }

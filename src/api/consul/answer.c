@@ -81,12 +81,11 @@ void answer_bool(h2o_req_t *req, struct loop *loop, bool value)
 
 void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index)
 {
-    uint64_t contact_ms;
+    const uint64_t age_ms = loop_state_age_ms(loop);
 
     loop_view_renew(loop);
     number_add(req, "X-Consul-Index", index > 0 ? index : 1);
-    number_add(req, "X-Consul-LastContact",
-               loop_last_contact(loop, &contact_ms) ? contact_ms : UINT32_MAX);
+    number_add(req, "X-Consul-LastContact", age_ms < UINT32_MAX ? age_ms : UINT32_MAX);
     if (loop->view.leader_len > 0) {
         field_add(req, "X-Consul-KnownLeader", H2O_STRLIT("true"));
     } else {

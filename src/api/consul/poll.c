@@ -189,6 +189,11 @@ static void ended(struct waiter *waiter, enum waiter_end end)
 static void poll_watch(h2o_req_t *req, struct loop *loop, struct poll *poll, uint64_t after)
 {
     static const struct waiter_type type = {.deliver = changed, .end = ended, .look = look};
+
+    if (!waiting_has_leader(loop)) {
+        answer_text(req, loop, 500, "No cluster leader");
+        return;
+    }
     struct poll_waiter *waiter = waiter_new(req, loop, sizeof(*waiter));
     uint64_t now = clock_now_ms();
 
@@ -251,27 +256,14 @@ static void confirmed(struct request *request, const struct replica_operation *o
 
 /* A node that has just started lacks what was written meanwhile. Clients would take that for deleted
  * keys. */
-static bool has_caught_up(const struct loop *loop)
+bool poll_is_new_enough(struct loop *loop, const struct query_read *options)
 {
-    static _Atomic(const struct replica *) known;
-    const struct replica *replica = loop->server->options.replica;
-    struct replica_status status;
-
-    if (atomic_load_explicit(&known, memory_order_relaxed) == replica) {
-        return true;
+    if (options->level != URI_LEVEL_STALE) {
+        return options->level == URI_LEVEL_DEFAULT &&
+               replica_is_leader(loop->server->options.replica);
     }
-    replica_status(replica, &status);
-    if (status.caught_up) {
-        atomic_store_explicit(&known, replica, memory_order_relaxed);
-    }
-    return status.caught_up;
-}
-
-static bool is_new_enough(const struct loop *loop, enum uri_level level)
-{
-    return level == URI_LEVEL_STALE     ? has_caught_up(loop)
-           : level == URI_LEVEL_DEFAULT ? replica_is_leader(loop->server->options.replica)
-                                        : false;
+    const uint64_t age_ms = loop_state_age_ms(loop);
+    return age_ms != UINT64_MAX && (options->stale_ms_max == 0 || age_ms <= options->stale_ms_max);
 }
 
 static bool knows_leader(const struct loop *loop)
@@ -290,7 +282,7 @@ void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll)
         return;
     }
     request->own = poll;
-    if (is_new_enough(loop, poll->options.level)) {
+    if (poll_is_new_enough(loop, &poll->options)) {
         poll_go(request);
     } else if (poll->options.level == URI_LEVEL_STALE && !knows_leader(loop)) {
         answer_text(request_take(request), loop, 500, "No cluster leader");

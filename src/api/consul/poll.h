@@ -50,5 +50,7 @@ void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll);
 bool poll_may(struct request *request);
 /* The index of the answer, for data of that revision. */
 uint64_t poll_index(const struct poll *poll, uint64_t revision);
+/* Whether this node may answer by its own state, without a read index. */
+bool poll_is_new_enough(struct loop *loop, const struct query_read *options);
 
 #endif

@@ -122,6 +122,17 @@ static bool wait_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
     return true;
 }
 
+static bool max_stale_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
+{
+    h2o_iovec_t value = query_value(req, "max_stale");
+
+    if (value.len == 0 || consul_duration_read(value.base, ret_ms)) {
+        return true;
+    }
+    answer_text(req, loop, 400, "Invalid max_stale value");
+    return false;
+}
+
 bool query_read_options(h2o_req_t *req, struct loop *loop, struct query_read *ret_options)
 {
     bool is_stale = query_has(req, "stale"), is_consistent = query_has(req, "consistent");
@@ -135,5 +146,6 @@ bool query_read_options(h2o_req_t *req, struct loop *loop, struct query_read *re
         return false;
     }
     return query_check(req, loop) && index_read(req, loop, &ret_options->index) &&
-           wait_read(req, loop, &ret_options->wait_ms);
+           wait_read(req, loop, &ret_options->wait_ms) &&
+           (!is_stale || max_stale_read(req, loop, &ret_options->stale_ms_max));
 }

@@ -17,8 +17,9 @@ bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t 
 /* What all reads have in common. */
 struct query_read {
     enum uri_level level;
-    uint64_t index;   /* Wait for something newer; 0: do not wait */
-    uint64_t wait_ms; /* With the random part that spreads clients */
+    uint64_t stale_ms_max; /* For URI_LEVEL_STALE; 0: no limit */
+    uint64_t index;        /* Wait for something newer; 0: do not wait */
+    uint64_t wait_ms;      /* With the random part that spreads clients */
 };
 
 /* Checks the data centre, which requests of all kinds may name. Returns false if the request was answered. */

@@ -60,6 +60,15 @@ static void not_found(h2o_req_t *req, struct loop *loop, uint64_t revision)
     value_answer_error(req, loop, TIERS_NOT_FOUND);
 }
 
+/* For an answer without another read: the state has aged during the wait. */
+static void age_renew(h2o_req_t *req, struct loop *loop, const struct key_wait *wait)
+{
+    if (wait->query.level == URI_LEVEL_STALE) {
+        req->res.headers.size = wait->n_fields;
+        value_answer_add_age(req, loop);
+    }
+}
+
 /* The waiter itself checks the right watch. False: the request was answered. */
 static bool may_still_read(struct waiter *waiter)
 {
@@ -89,10 +98,14 @@ static void changed(struct waiter *waiter, struct watch_page *page)
         return;
     }
     h2o_req_t *req = waiter_take(waiter);
-    if (page->events[page->n - 1].deleted) {
-        not_found(req, loop, page->revision);
-    } else {
+    if (!page->events[page->n - 1].deleted) {
         key_ask(req, loop, wait);
+    } else if (wait->query.level == URI_LEVEL_STALE && !key_is_young_enough(loop, &wait->query)) {
+        wait->answers = true;
+        key_ask(req, loop, wait);
+    } else {
+        age_renew(req, loop, wait);
+        not_found(req, loop, page->revision);
     }
 }
 
@@ -137,8 +150,9 @@ static void ended(struct waiter *waiter, enum waiter_end end)
     } else if (end == WAITER_AHEAD) {
         wait->answers = true; /* As the leader does */
         leader_ask(req, loop, wait);
-    } else if (wait->last || wait->query.level == URI_LEVEL_STALE ||
-               replica_is_leader(loop->server->options.replica)) {
+    } else if (wait->last || replica_is_leader(loop->server->options.replica) ||
+               (wait->query.level == URI_LEVEL_STALE && key_is_young_enough(loop, &wait->query))) {
+        age_renew(req, loop, wait);
         not_modified(req, loop, wait);
     } else {
         wait->last = true;

@@ -63,18 +63,19 @@ static void consistent_replied(struct request *request, const struct replica_ope
 }
 
 /* As in Consul, the leader answers if this node's state is older than the client allows. */
-static bool young_enough(struct loop *loop, const struct uri_query *query)
+bool key_is_young_enough(struct loop *loop, const struct uri_query *query)
 {
-    uint64_t contact_ms;
-
-    return !query->stale_bounded ||
-           (loop_last_contact(loop, &contact_ms) && contact_ms <= query->stale_ms_max);
+    if (!query->stale_bounded) {
+        return true;
+    }
+    const uint64_t age_ms = loop_state_age_ms(loop);
+    return age_ms != UINT64_MAX && age_ms <= query->stale_ms_max;
 }
 
 bool key_is_answered_here(h2o_req_t *req, struct loop *loop, struct uri_query *query)
 {
     if (!replica_is_leader(loop->server->options.replica) &&
-        (query->level != URI_LEVEL_STALE || !young_enough(loop, query))) {
+        (query->level != URI_LEVEL_STALE || !key_is_young_enough(loop, query))) {
         if (forward_confirms(req, loop)) {
             query->level = URI_LEVEL_CONSISTENT;
             return true;

@@ -57,13 +57,12 @@ void value_answer_add_etag(h2o_req_t *req, uint64_t revision)
 void value_answer_add_age(h2o_req_t *req, struct loop *loop)
 {
     struct tiers_position position;
-    uint64_t contact_ms;
 
     tiers_position_applied(loop->server->options.tiers, &position);
     add_number(req, H2O_STRLIT("tierkv-applied-index"), position.index);
-    /* Before the first contact the node cannot tell the age of its state. */
-    if (loop_last_contact(loop, &contact_ms)) {
-        add_number(req, H2O_STRLIT("tierkv-last-contact-ms"), contact_ms);
+    const uint64_t age_ms = loop_state_age_ms(loop);
+    if (age_ms != UINT64_MAX) {
+        add_number(req, H2O_STRLIT("tierkv-last-contact-ms"), age_ms);
     }
 }
 

@@ -287,6 +287,12 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
         (query.initial && !caller_may(req, loop, RIGHT_READ, subscriber_scope(&keys)))) {
         return;
     }
+    if (query.initial && loop_state_age_ms(loop) > waiting_lag_ms_max(loop)) {
+        respond_unavailable(req, loop, "no_leader",
+                            "this node knows no leader, or lags far behind it: its keys may be old",
+                            OUTCOME_NONE);
+        return;
+    }
     if (!stream_is_wanted(req)) {
         if (query.initial) {
             poll_state(req, loop, &keys);

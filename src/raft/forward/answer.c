@@ -88,17 +88,21 @@ void answer_turn(struct replica *replica)
         raft_id asker = answer->done->asker;
         uint64_t run = answer->done->run;
         raft_index index = 0;
+        bool client_waits = false;
         mail_begin(&answer->mail, MAIL_ANSWERS, run);
         while (answer->done != NULL && answer->done->asker == asker && answer->done->run == run &&
                !mail_is_full(&answer->mail)) {
             struct answering *answering = done_remove(replica);
             letter_answer_write(&answer->mail, answering->number, &answering->operation);
             index = answering->operation.index > index ? answering->operation.index : index;
+            client_waits = client_waits || !catch_up_is_probe(&answering->operation);
             replica_operation_free(&answering->operation);
         }
         if (answer->mail.n > 0) {
             forward_deliver(replica, &answer->mail, asker);
         }
-        driver_hurry(&replica->driver, asker, index);
+        if (client_waits) {
+            driver_hurry(&replica->driver, asker, index);
+        }
     }
 }

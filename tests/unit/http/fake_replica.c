@@ -257,6 +257,10 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
     *ret_status = locked->view;
     ret_status->version = locked->version;
     ret_status->leads = locked->view.role == REPLICA_LEADER;
+    ret_status->state_age_ms =
+        ret_status->leads || ret_status->leader_id != 0 || ret_status->last_contact_ms > 0
+            ? ret_status->last_contact_ms
+            : UINT64_MAX;
     unlock(locked);
 }
 

@@ -94,13 +94,19 @@ static bool is_news(void *context)
     return differs;
 }
 
-/* This node was new enough when the request came, so it need not ask the leader again. */
+/* This node was new enough when the request came, so it asks the leader again only for max_stale. */
 static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
 {
     struct reading *reading = context;
     if (end == TOPIC_NO_LEADER) {
         answer_add_index(req, loop, reading->poll.options.index);
         answer_text(req, loop, 500, "No cluster leader");
+        return;
+    }
+    struct query_read *options = &reading->poll.options;
+    if (options->level == URI_LEVEL_STALE && !poll_is_new_enough(loop, options)) {
+        options->level = URI_LEVEL_CONSISTENT;
+        poll_ask(req, loop, &reading->poll);
         return;
     }
     struct naming_catalog catalog;
