@@ -171,11 +171,12 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
 {
     pthread_mutex_lock(&history->mutex);
     struct told_outcome *told = outcome_queue_take(&history->outcomes, index);
-    pthread_mutex_unlock(&history->mutex);
     if (told != NULL && history->unsynced == 0) {
         history->unsynced = index;
         history->unsynced_ms = clock_now_ms();
+        atomic_store(&history->unsynced_told, index); /* history_needs never misses the entry */
     }
+    pthread_mutex_unlock(&history->mutex);
     int error = archive_add(&history->archive, index, entry, told != NULL ? told->outcome : NULL,
                             told != NULL ? told->bytes : 0);
     free(told);
@@ -277,10 +278,10 @@ static bool work(struct history *history)
     }
     history->lost = history->lost || history->outcomes_lost;
     history->outcomes_lost = false;
-    bool sync = !closed && writer->synced < writer->place.index &&
+    bool sync = !closed && (piece || writer->synced < writer->place.index) &&
                 (history->sync_soon || is_overdue(history));
     bool late = clock_now_ms() >= (closed ? history->open_at_ms : history->trim_at_ms);
-    history->sync_soon = false;
+    history->sync_soon = history->sync_soon && !sync; /* Its entries may be yet to come */
     if (query == NULL && !piece && !sync && !late) {
         return false;
     }
@@ -454,15 +455,18 @@ void history_outcome(struct history *history, uint64_t index, const void *outcom
 
 uint64_t history_needs(struct history *history)
 {
-    uint64_t unsynced = atomic_load(&history->unsynced_told);
     if (atomic_load(&history->failing)) {
         return UINT64_MAX;
     }
-    if (unsynced != 0) {
-        return unsynced;
+    uint64_t first = atomic_load(&history->unsynced_told);
+    if (first != 0) {
+        return first;
     }
     pthread_mutex_lock(&history->mutex);
-    uint64_t first = outcome_queue_first_index(&history->outcomes);
+    /* After a crash the log brings entries again that the history has. */
+    free(outcome_queue_take(&history->outcomes, atomic_load(&history->durable)));
+    first = atomic_load(&history->unsynced_told);
+    first = first != 0 ? first : outcome_queue_first_index(&history->outcomes);
     pthread_mutex_unlock(&history->mutex);
     return first;
 }

@@ -1,7 +1,7 @@
 /* The history of all keys: the log's entries, kept after Raft no longer needs them, and found by key
  * and revision.
  *
- * A thread of its own reads entries from the log's files once they are applied. Only the log's owner
+ * A thread of its own reads entries from the log's files once they are applied and stored. Only the log's owner
  * knows where they lie, so the thread asks it: history_asks. If the log has given up what is asked
  * for, the history begins anew.
  *

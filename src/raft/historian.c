@@ -12,6 +12,8 @@
 #define PIECE_MS    200
 /* The engine waits for the history at most this long. */
 #define LIMIT_MS_MAX 10000
+/* Writes wait at most this long for an engine that waits for the history. */
+#define PRESSED_MS_MAX 3000
 
 static void ask(void *context)
 {
@@ -60,36 +62,56 @@ void historian_close(struct replica *replica)
 
 static bool is_urgent(const struct historian *historian)
 {
-    return historian->limit <= historian->urgent;
+    return historian->limit <= historian->urgent || historian->pressed_ms != 0;
+}
+
+static void limit_tell(struct replica *replica, uint64_t limit)
+{
+    if (limit != replica->historian.told) {
+        replica->historian.told = limit;
+        tiers_flush_limit(replica->tiers, limit);
+    }
 }
 
 /* What an entry has done is known only until the engine holds it durably. So the history comes first:
- * after a crash the log then brings the entry again. But writes never wait for the cold disk.
+ * after a crash the log then brings the entry again. If the engine has no room for more, the history syncs at
+ * once. Only a cold disk that hangs makes the engine go on without it.
  *
- * The history can do without the outcomes of puts alone. So the engine waits for those only while few
- * entries depend on it: the log keeps in memory what is not flushed. */
+ * The history can do without the outcomes of puts alone. So the engine waits for those only while it has room,
+ * and few entries depend on it: the log keeps in memory what is not flushed. */
 static void flush_limit(struct replica *replica)
 {
     struct historian *historian = &replica->historian;
     uint64_t limit = history_needs(historian->history);
     uint64_t now = replica_now_ms(replica);
-    bool pressed = limit != UINT64_MAX && (!tiers_apply_ready(replica->tiers) ||
-                                           replica->fitness.cold_disk.state == REPLICA_COLD_HANGS);
+    bool pressed = limit != UINT64_MAX && !tiers_apply_ready(replica->tiers);
+    bool needed = limit <= historian->needed;
     if (limit != historian->limit) {
         historian->limited_ms = now;
         historian->limited_bytes = 0;
+        historian->pressed_ms = 0;
     }
     historian->limit = limit;
+    if (pressed && needed && historian->pressed_ms == 0) {
+        historian->pressed_ms = now;
+    }
     if (is_urgent(historian)) {
         (void)history_durable(historian->history, true);
     }
-    bool waits = !pressed && now - historian->limited_ms < LIMIT_MS_MAX &&
-                 (limit <= historian->needed ||
-                  historian->limited_bytes < replica->options.log_cache_bytes / 2);
-    limit = waits ? limit : UINT64_MAX;
-    if (limit != historian->told) {
-        historian->told = limit;
-        tiers_flush_limit(replica->tiers, limit);
+    bool waits = needed
+                     ? historian->pressed_ms == 0 || now - historian->pressed_ms < PRESSED_MS_MAX
+                     : !pressed && historian->limited_bytes < replica->options.log_cache_bytes / 2;
+    waits = waits && now - historian->limited_ms < LIMIT_MS_MAX &&
+            replica->fitness.cold_disk.state != REPLICA_COLD_HANGS;
+    historian->gave_up = needed && !waits;
+    limit_tell(replica, waits ? limit : UINT64_MAX);
+}
+
+void historian_applying(struct replica *replica, raft_index index)
+{
+    const struct historian *historian = &replica->historian;
+    if (historian->told > index && !historian->gave_up) {
+        limit_tell(replica, index);
     }
 }
 
@@ -134,6 +156,20 @@ bool historian_hurry(struct replica *replica, raft_index index)
     return historian->told > index;
 }
 
+/* The last entry that the log's files have as it was committed. Behind it they may have entries that a later
+ * leader has replaced: in memory already, or in the state alone, if a crash came before the write. A log that
+ * ends in the present term has none of the second kind. */
+static raft_index last_readable(const struct driver *driver)
+{
+    const struct log_cache *log = &driver->log;
+    const bool follows = log_cache_has(log, log->last) &&
+                         log_cache_at(log, log->last)->term == driver->raft.current_term;
+    const raft_index committed = follows || driver->committed_seen > driver->applied
+                                     ? driver->applied
+                                     : driver->committed_seen;
+    return committed < driver->raft.last_stored ? committed : driver->raft.last_stored;
+}
+
 void historian_turn(struct replica *replica)
 {
     struct history *history = replica->historian.history;
@@ -147,9 +183,9 @@ void historian_turn(struct replica *replica)
     struct log *log = replica->backend.log;
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
-    /* What others have committed may be applied before it is on this disk. And a history that is
-     * ahead of the log has seen another one, which was lost. */
-    if (index == log_last(log) + 1 || (index <= log_last(log) && index > applied.index)) {
+    /* A history that is ahead of both the log and the state has seen another log, which was lost. */
+    const raft_index readable = last_readable(&replica->driver);
+    if (index > readable && (index <= log_last(log) + 1 || index <= applied.index + 1)) {
         return;
     }
     struct log_place place;
@@ -158,7 +194,7 @@ void historian_turn(struct replica *replica)
             return;
         }
         replica->historian.waits_ms = 0;
-        uint64_t upto = place.last < applied.index ? place.last : applied.index;
+        uint64_t upto = place.last < readable ? place.last : readable;
         history_tell(history, &place, upto, applied.index, applied.revision);
         return;
     }

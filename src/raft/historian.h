@@ -1,4 +1,4 @@
-/* Connects the history (src/history) with the log: says where entries lie that are applied, keeps
+/* Connects the history (src/history) with the log: says where entries lie that are applied and stored, keeps
  * them until the history has them, and passes queries on. Raft loop, unless marked otherwise. */
 #ifndef TIERKV_RAFT_HISTORIAN_H
 #define TIERKV_RAFT_HISTORIAN_H
@@ -20,6 +20,8 @@ struct historian {
     uint64_t limit;       /* Of the engine's flushes */
     uint64_t limited_ms;  /* Since when */
     size_t limited_bytes; /* Of the entries applied since then */
+    uint64_t pressed_ms;  /* Since when writes wait for it; 0: they do not */
+    bool gave_up;         /* The engine goes on, although the history needs an outcome */
     uint64_t told;        /* The limit that the engine has */
     raft_index needed;    /* The last entry whose outcome the history needs */
     raft_index urgent;    /* Up to here the engine should not wait: a member was changed */
@@ -32,6 +34,8 @@ void historian_stop(struct replica *replica);
 /* Once the Raft loop has ended. */
 void historian_close(struct replica *replica);
 
+/* Before an entry is applied whose outcome the history needs: the engine could flush it at once. */
+void historian_applying(struct replica *replica, raft_index index);
 /* After an entry of that size was applied. */
 void historian_applied(struct replica *replica, raft_index index, size_t bytes,
                        const struct state_effects *effects);

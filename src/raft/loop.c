@@ -114,12 +114,18 @@ static void key_changed(void *context, const struct tiers_record *record, uint64
     }
 }
 
+static void outcome_due(void *context, uint64_t index)
+{
+    historian_applying(context, index);
+}
+
 void replica_loop_observe(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
     loop->observed = is_observed(replica);
     const struct state_observers observers = {
         .outcomes = replica->historian.history != NULL,
+        .outcome_due = outcome_due,
         .changes = loop->observed,
         .lease = lease_changed,
         .compacted = compacted,

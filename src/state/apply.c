@@ -502,6 +502,9 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     store_entry(&state->store);
     names_begin(&state->names, index);
     effects_begin(&state->effects, view);
+    if (state->effects.needed && state->observers.outcome_due != NULL) {
+        state->observers.outcome_due(state->observers.context, index);
+    }
     tiers_apply_begin(state->store.tiers, index);
     error = apply_commands(state, view, results, n_results);
     if (error != 0) {

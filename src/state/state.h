@@ -74,6 +74,8 @@ struct state_observers {
                         const struct command_view *command, uint64_t revision);
     /* A user's key was put or deleted just now, by a command of that Unix time. The record is borrowed */
     void (*key_changed)(void *context, const struct tiers_record *record, uint64_t time_ms);
+    /* With `outcomes`: this entry is about to be applied, and will have `outcome_needed` */
+    void (*outcome_due)(void *context, uint64_t index);
     bool outcomes; /* See state_effects */
     bool changes;
 };
