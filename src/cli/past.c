@@ -12,7 +12,7 @@
 
 struct past {
     const struct past_range *range;
-    uint64_t upto;
+    uint64_t seen, upto;     /* It has the changes up to `seen` */
     struct tierkv_row *rows; /* Copies */
     size_t n, capacity;
     bool failed; /* Out of memory */
@@ -88,7 +88,34 @@ static int changes_take(void *context, const struct tierkv_row *rows, size_t n, 
     for (size_t i = 0; i < n && !past->failed && rows[i].revision <= past->upto; i++) {
         past->failed = !row_keep(past, &rows[i]);
     }
-    return past->failed || revision >= past->upto;
+    past->seen = revision;
+    return 1;
+}
+
+/* One poll at a time: a watch would try for ever. An exit code. */
+static int changes_read(struct cli *cli, struct past *past)
+{
+    struct tierkv_watch_options options = {.key = past->range->prefix,
+                                           .key_len = strlen(past->range->prefix),
+                                           .is_prefix = 1,
+                                           .quiet_ms = QUIET_MS};
+    uint64_t moved_ms = cli_now_ms(CLOCK_MONOTONIC);
+    while (past->seen < past->upto) {
+        options.after = past->seen;
+        int status = tierkv_watch(cli->client, &options, changes_take, past);
+        if (status < 0 || past->failed) {
+            return past->failed ? cli_no_memory() : cli_report(cli, status);
+        }
+        moved_ms = past->seen > options.after ? cli_now_ms(CLOCK_MONOTONIC) : moved_ms;
+        if (cli_now_ms(CLOCK_MONOTONIC) - moved_ms >= cli->timeout_ms) {
+            fprintf(stderr,
+                    "tierkv: the node tells no changes after revision %" PRIu64
+                    " within the timeout: try another one\n",
+                    past->seen);
+            return CLI_UNAVAILABLE;
+        }
+    }
+    return CLI_OK;
 }
 
 static int key_compare(struct cli *cli, const struct tierkv_row *after, uint64_t revision,
@@ -123,22 +150,14 @@ static int revision_now(struct cli *cli, const struct past_range *range, uint64_
 int past_compare(struct cli *cli, const struct past_range *range, past_difference differs,
                  void *context)
 {
-    struct past past = {.range = range, .upto = range->upto};
-    const struct tierkv_watch_options options = {.key = range->prefix,
-                                                 .key_len = strlen(range->prefix),
-                                                 .is_prefix = 1,
-                                                 .after = range->revision,
-                                                 .quiet_ms = QUIET_MS};
+    struct past past = {.range = range, .seen = range->revision, .upto = range->upto};
     int status = past.upto != 0 ? 0 : revision_now(cli, range, &past.upto);
     if (status == 0 && past.upto < range->revision) {
         fprintf(stderr, "tierkv: the cluster has not reached that revision: it is at %" PRIu64 "\n",
                 past.upto);
         return CLI_REFUSED;
     }
-    if (status == 0 && past.upto > range->revision) {
-        status = tierkv_watch(cli->client, &options, changes_take, &past);
-    }
-    int code = past.failed ? cli_no_memory() : status >= 0 ? CLI_OK : cli_report(cli, status);
+    int code = status == 0 ? changes_read(cli, &past) : cli_report(cli, status);
     past_unite(&past);
     for (size_t i = 0; i < past.n && code == CLI_OK; i++) {
         code = key_compare(cli, &past.rows[i], range->revision, differs, context);

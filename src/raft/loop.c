@@ -153,6 +153,24 @@ void replica_watch(struct replica *replica, bool watch)
     atomic_store(&replica->loop.watched, watch);
 }
 
+/* Watchers learn of each revision, also of one that has changed no key. */
+static void changes_tell(struct replica *replica, const struct state_effects *effects)
+{
+    static const struct tiers_record *const none[1];
+    struct replica_loop *loop = &replica->loop;
+    if (effects->revision <= loop->revision) {
+        return;
+    }
+    loop->revision = effects->revision;
+    if (loop->observed && is_watched(replica)) {
+        replica->options.on_changes(replica->options.context,
+                                    effects->changes_lost    ? NULL
+                                    : effects->n_changes > 0 ? effects->changes
+                                                             : none,
+                                    effects->n_changes, effects->revision);
+    }
+}
+
 static int entry_apply(void *context, raft_index index, raft_term term, enum raft_entry_type type,
                        const struct raft_buffer *payload)
 {
@@ -175,11 +193,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     if (replica->locks.n > 0) {
         locks_changed(replica, effects.changes, effects.n_changes);
     }
-    if (is_watched(replica) && (effects.n_changes > 0 || effects.changes_lost)) {
-        replica->options.on_changes(replica->options.context,
-                                    effects.changes_lost ? NULL : effects.changes,
-                                    effects.n_changes, effects.revision);
-    }
+    changes_tell(replica, &effects);
     if (effects.members_changed) {
         change_rows_changed(replica);
         admission_cluster_applied(replica);

@@ -25,6 +25,7 @@ struct replica_loop {
     _Atomic bool stopped;      /* The node has failed and accepts nothing */
     _Atomic bool watched;      /* See replica_watch */
     bool observed;             /* What the state machine was last told of that */
+    uint64_t revision;         /* The store's after the last command */
     struct access_lane *trace; /* NULL: changes are not traced */
     /* The log reached this far at the start. Such entries are not traced */
     raft_index replayed_index;

@@ -440,8 +440,8 @@ struct replica_options {
     /* The Raft loop calls this once. The owner then stops the replica, closes the engine, and
      * starts both again on the new state. */
     void (*state_received)(void *context);
-    /* The Raft loop calls this after each entry that has changed user keys, while somebody watches:
-     * replica_watch. The new versions, in the order of the changes; a tombstone is a deleted key. All
+    /* The Raft loop calls this after each entry that has taken a revision, while somebody watches:
+     * replica_watch. The new versions of user keys, if any, in the order of the changes; a tombstone is a deleted key. All
      * is borrowed for the call. `revision` is the store's after the entry. NULL records: some were
      * lost for want of memory, and only the history has them. May be NULL if nobody watches. */
     void (*on_changes)(void *context, const struct tiers_record *const *records, size_t n,

@@ -222,7 +222,8 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
     unsigned begun = atomic_load(&feed->begun);
     if (changes != NULL) {
         /* After a pause, nobody knows what came before this entry. */
-        changes->before = begun == feed->run ? feed->last : revision_of(changes->records[0]) - 1;
+        const uint64_t first = changes->n > 0 ? revision_of(changes->records[0]) : revision;
+        changes->before = begun == feed->run ? feed->last : first - 1;
         changes->revision = revision;
     }
     feed->run = begun;

@@ -11,7 +11,7 @@
 
 #include <stdatomic.h>
 
-/* The changes of user keys in one log entry. */
+/* The changes of user keys in one log entry. There are none if services, sessions or members took its revisions. */
 struct changes {
     _Atomic uint32_t references;
     uint64_t before;   /* All changes after this revision, */

@@ -167,9 +167,8 @@ static bool page_make(struct hub *hub, const struct subject *subject, uint64_t a
         return true;
     }
     page_free(hub);
-    size_t bytes = 0;
-    for (size_t i = recent_find(&hub->recent, after); i < hub->recent.n && bytes < PAGE_BYTES;
-         i++) {
+    size_t bytes = 0, i = recent_find(&hub->recent, after);
+    for (; i < hub->recent.n && bytes < PAGE_BYTES; i++) {
         const struct changes *changes = recent_at(&hub->recent, i);
         size_t more = page_add(hub, &subject->range.keys, after, changes);
         if (more == SIZE_MAX) {
@@ -177,6 +176,9 @@ static bool page_make(struct hub *hub, const struct subject *subject, uint64_t a
         }
         bytes += more;
         hub->page.revision = changes->revision;
+    }
+    if (i == hub->recent.n) {
+        hub->page.revision = hub->position;
     }
     hub->page.events = hub->events;
     hub->page_subject = subject;
@@ -394,6 +396,11 @@ void hub_put(struct hub *hub, struct changes *changes)
         return;
     }
     hub_lose(hub, changes->before);
+    if (changes->n == 0) { /* It takes no place in `recent` */
+        hub->position = changes->revision;
+        changes_release(changes);
+        return;
+    }
     recent_add(&hub->recent, changes);
     for (size_t i = 0; i < changes->n; i++) {
         const struct tiers_record *record = changes->records[i];
