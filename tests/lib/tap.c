@@ -24,6 +24,8 @@ struct tap {
     pthread_t thread;
     atomic_bool stops;
     _Atomic uint64_t count;
+    pthread_mutex_t mutex; /* Guards `allowed`, and is held while bytes are taken */
+    size_t allowed;
     struct pollfd fds[ENDS_MAX + 1]; /* The other end of i is i ^ 1. The last one listens */
     size_t matched[ENDS_MAX];        /* The end's last bytes are so many of the text */
 };
@@ -75,7 +77,15 @@ static void connection_accept(struct tap *tap)
 static void bytes_pass(struct tap *tap, size_t end)
 {
     char bytes[65536];
-    const ssize_t n = recv(tap->fds[end].fd, bytes, sizeof(bytes), 0);
+    pthread_mutex_lock(&tap->mutex);
+    const size_t most = tap->allowed < sizeof(bytes) ? tap->allowed : sizeof(bytes);
+    const ssize_t n = most > 0 ? recv(tap->fds[end].fd, bytes, most, 0) : 0;
+    tap->allowed -= n > 0 && tap->allowed != SIZE_MAX ? (size_t)n : 0;
+    pthread_mutex_unlock(&tap->mutex);
+    if (most == 0) {
+        usleep(2000);
+        return;
+    }
     size_t *matched = &tap->matched[end];
     for (ssize_t i = 0; i < n; i++) {
         *matched = bytes[i] == tap->text[*matched] ? *matched + 1 : bytes[i] == tap->text[0];
@@ -119,6 +129,8 @@ struct tap *tap_open(const char *target, const char *text)
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)), 0);
     assert_int_equal(bind(fd, (const struct sockaddr *)&name, sizeof(name)), 0);
     assert_int_equal(listen(fd, ENDS_MAX), 0);
+    pthread_mutex_init(&tap->mutex, NULL);
+    tap->allowed = SIZE_MAX;
     tap->text = text;
     tap->target = loopback((uint16_t)strtoul(strchr(target, ':') + 1, NULL, 10));
     snprintf(tap->address, sizeof(tap->address), "127.0.0.1:%u", port);
@@ -139,6 +151,13 @@ uint64_t tap_take_count(struct tap *tap)
     return atomic_exchange(&tap->count, 0);
 }
 
+void tap_allow(struct tap *tap, size_t bytes)
+{
+    pthread_mutex_lock(&tap->mutex);
+    tap->allowed = bytes;
+    pthread_mutex_unlock(&tap->mutex);
+}
+
 void tap_close(struct tap *tap)
 {
     tap->stops = true;
@@ -147,5 +166,6 @@ void tap_close(struct tap *tap)
         connection_close(tap, end);
     }
     close(tap->fds[ENDS_MAX].fd);
+    pthread_mutex_destroy(&tap->mutex);
     free(tap);
 }

@@ -3,6 +3,7 @@
 #ifndef TIERKV_TESTS_TAP_H
 #define TIERKV_TESTS_TAP_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 struct tap;
@@ -14,6 +15,8 @@ struct tap *tap_open(const char *target, const char *text);
 const char *tap_address(const struct tap *tap);
 /* How often the text has gone by since the last call. */
 uint64_t tap_take_count(struct tap *tap);
+/* Lets only this many more bytes go by. The others wait until a later call. SIZE_MAX: all, as at the start. */
+void tap_allow(struct tap *tap, size_t bytes);
 void tap_close(struct tap *tap);
 
 #endif

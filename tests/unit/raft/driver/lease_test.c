@@ -105,6 +105,39 @@ static void a_leader_that_was_deposed_while_it_hung_never_leads_when_it_goes_on(
     wait_for_agreement(fixture);
 }
 
+static bool has_all_entries(const struct node *leader, const struct node *node)
+{
+    const struct replica_status status = status_of(leader);
+    for (size_t i = 0; i < status.n_members; i++) {
+        if (strcmp(status.members[i].name, node->name) == 0) {
+            return status.members[i].match_index == status.last_log_index;
+        }
+    }
+    return false;
+}
+
+/* The successor still has TimeoutNow in its socket. Only a longer log makes that void. */
+static void after_a_failed_handover_the_lease_returns_only_with_a_new_entry(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica_change change = {0};
+
+    for (int i = 0; i < VOTERS; i++) {
+        fixture->nodes[i].election_timeout_ms = 500;
+    }
+    struct node *leader = three_nodes(fixture), *successor = a_follower(fixture, leader);
+    WAIT_UNTIL(!replica_is_leader(leader->replica) || has_all_entries(leader, successor));
+    const uint64_t last = status_of(leader).last_log_index;
+    raft_thread_stop(successor);
+    snprintf(change.name, sizeof(change.name), "%s", successor->name);
+    (void)change_as(leader, REPLICA_TRANSFER, &change);
+    struct tiers_position applied;
+    tiers_position_applied(wait_for_leader(fixture)->tiers, &applied);
+    assert_true(applied.index > last);
+    raft_thread_continue();
+    wait_for_agreement(fixture);
+}
+
 static bool is_silent(const struct node *node)
 {
     struct replica_status status = status_of(node);
@@ -132,6 +165,9 @@ int main(void)
                                         setup, go_on_and_teardown),
         cmocka_unit_test_setup_teardown(
             a_leader_that_was_deposed_while_it_hung_never_leads_when_it_goes_on, setup,
+            go_on_and_teardown),
+        cmocka_unit_test_setup_teardown(
+            after_a_failed_handover_the_lease_returns_only_with_a_new_entry, setup,
             go_on_and_teardown),
         cmocka_unit_test_setup_teardown(the_only_voter_is_read_while_it_hangs_but_is_not_ready,
                                         setup, go_on_and_teardown),

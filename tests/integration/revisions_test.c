@@ -1,0 +1,91 @@
+/* Every revision reaches the history and the watchers: across a kill, and if it has changed no key. */
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/process.h"
+#include "lib/wait.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define VALUE_BYTES 30000
+
+static struct cluster *cluster;
+
+static long send_json(const char *method, const char *path, const char *body)
+{
+    return http_status((struct http_request){.method = method,
+                                             .address = cluster_address(cluster, 0),
+                                             .path = path,
+                                             .body = body,
+                                             .headers = {"Content-Type: application/json"}});
+}
+
+/* The history cannot tell what a transaction has done by its entry alone. */
+static long transaction_send(int number)
+{
+    static char body[VALUE_BYTES + 100];
+
+    snprintf(body, sizeof(body),
+             "{\"if\":[{\"key\":\"no\",\"exists\":false}],\"then\":[{\"put\":\"k%d\",\"value\":\"%"
+             "0*d\"}]}",
+             number, VALUE_BYTES, number);
+    return send_json("POST", "/txn", body);
+}
+
+static void the_history_outlasts_a_kill_while_the_engine_is_full(void **state)
+{
+    static const char *const flags[] = {"--hot-bytes=1MiB", "--dirty-bytes-max=16KiB", NULL};
+    char path[64];
+
+    cluster = cluster_start(1, flags);
+    WAIT_UNTIL(transaction_send(0) == 200);
+    for (int round = 0; round < 2; round++) {
+        for (int i = 1; i <= 10; i++) {
+            assert_int_equal(transaction_send(10 * round + i), 200);
+        }
+        cluster_kill(cluster);
+        cluster_restart(cluster);
+        for (int i = 0; i <= 10 * round + 10; i++) {
+            snprintf(path, sizeof(path), "/history/k%d", i);
+            assert_true(http_says(cluster_address(cluster, 0), path, 200, "\"oldest\":1}"));
+        }
+    }
+    cluster_stop(cluster);
+}
+
+static void a_revision_without_a_key_moves_watches_on(void **state)
+{
+    static const char *const flags[] = {"--http-loops=1", NULL};
+    char path[64], text[64];
+
+    cluster = cluster_start(1, flags);
+    const char *address = cluster_address(cluster, 0);
+    WAIT_UNTIL(transaction_send(0) == 200);
+    assert_int_equal(http_get_status(address, "/watch?key=k0&wait=100ms"), 200); /* The feed runs */
+    const uint64_t before = cluster_status_number(cluster, 0, "revision");
+    assert_int_equal(send_json("PUT", "/v1/agent/service/register", "{\"Name\":\"web\"}"), 200);
+    const uint64_t revision = cluster_status_number(cluster, 0, "revision");
+    assert_true(revision > before);
+
+    snprintf(path, sizeof(path), "/watch?key=k0&wait=100ms&after=%" PRIu64, before);
+    snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"events\":[]}", revision);
+    assert_true(http_says(address, path, 200, text));
+    snprintf(text, sizeof(text), "%" PRIu64, before);
+    struct process_result diff =
+        process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", address, "--timeout=1m", "diff", "k",
+                         "--revision", text, NULL);
+    assert_int_equal(diff.status, 0);
+    process_result_free(&diff);
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(the_history_outlasts_a_kill_while_the_engine_is_full,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_revision_without_a_key_moves_watches_on, cluster_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
