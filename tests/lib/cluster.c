@@ -18,8 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FLAGS_MAX     32
-#define PREFIX_MAX    8
+#define FLAGS_MAX     48
 #define WAIT_MS_MAX   120000
 #define LOG_TAIL_MAX  4000
 #define CLUSTERS_MAX  4
@@ -239,23 +238,40 @@ void cluster_node_flag(struct cluster *cluster, size_t index, const char *flag)
     add_flag(&cluster->nodes[index], "%s", flag);
 }
 
+void cluster_node_drop_flags(struct cluster *cluster, size_t index, const char *beginning)
+{
+    struct node *node = &cluster->nodes[index];
+    size_t n = 0;
+
+    for (size_t i = 0; i < node->n_flags; i++) {
+        if (strncmp(node->flags[i], beginning, strlen(beginning)) == 0) {
+            free(node->flags[i]);
+        } else {
+            node->flags[n++] = node->flags[i];
+        }
+    }
+    node->n_flags = n;
+}
+
 void cluster_node_start(struct cluster *cluster, size_t index)
 {
     struct node *node = &cluster->nodes[index];
-    const char *arguments[PREFIX_MAX + FLAGS_MAX + 2] = {NULL};
+    const char *arguments[FLAGS_MAX + 2] = {NULL};
     size_t n = 0;
 
     assert_int_equal(node->pid, 0);
-    if (hosts_count() > 0) {
-        for (const char *const *word = hosts_prefix(index); *word != NULL; word++) {
-            arguments[n++] = *word;
-        }
-    }
     arguments[n++] = program;
     for (size_t j = 0; j < node->n_flags; j++) {
         arguments[n++] = node->flags[j];
     }
+    /* Not by hosts_prefix(): with its copy of the mounts a node would hold the others' disks. */
+    if (hosts_count() > 0) {
+        hosts_enter(index);
+    }
     node->pid = process_start(arguments, node->log_path);
+    if (hosts_count() > 0) {
+        hosts_leave();
+    }
 }
 
 bool cluster_node_ended(struct cluster *cluster, size_t index, int *ret_status)
@@ -358,6 +374,12 @@ int cluster_node_wait_exit(struct cluster *cluster, size_t index, uint64_t timeo
 bool cluster_node_running(const struct cluster *cluster, size_t index)
 {
     return cluster->nodes[index].pid != 0;
+}
+
+pid_t cluster_node_pid(const struct cluster *cluster, size_t index)
+{
+    assert_int_not_equal(cluster->nodes[index].pid, 0);
+    return cluster->nodes[index].pid;
 }
 
 const char *cluster_address(const struct cluster *cluster, size_t index)

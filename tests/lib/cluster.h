@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define CLUSTER_NODES_MAX 8
 
@@ -42,6 +43,8 @@ int cluster_teardown(void **state);
 
 /* Adds a flag for one node. It counts from the node's next start on. */
 void cluster_node_flag(struct cluster *cluster, size_t index, const char *flag);
+/* Removes its flags that begin with this text. */
+void cluster_node_drop_flags(struct cluster *cluster, size_t index, const char *beginning);
 void cluster_node_start(struct cluster *cluster, size_t index);
 /* Waits until /readyz answers 200. */
 void cluster_node_wait_ready(struct cluster *cluster, size_t index);
@@ -64,6 +67,8 @@ int cluster_node_wait_exit(struct cluster *cluster, size_t index, uint64_t timeo
  * stopped. */
 bool cluster_node_ended(struct cluster *cluster, size_t index, int *ret_status);
 bool cluster_node_running(const struct cluster *cluster, size_t index);
+/* Of a node that counts as running. */
+pid_t cluster_node_pid(const struct cluster *cluster, size_t index);
 
 /* The address for clients, with its port. Borrowed. */
 const char *cluster_address(const struct cluster *cluster, size_t index);

@@ -7,6 +7,8 @@
 #include "lib/wire.h"
 
 #include <nghttp2/nghttp2.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -36,6 +38,7 @@ struct grpc_client_call {
 
 struct grpc_client {
     int fd;
+    SSL *tls; /* NULL: none */
     nghttp2_session *http2;
     struct grpc_client_call *calls;
     bool closed, sent_away;
@@ -130,11 +133,20 @@ static int on_stream_close(nghttp2_session *http2, int32_t id, uint32_t error, v
 
 struct grpc_client *grpc_client_open(const char *address)
 {
+    return grpc_client_take(wire_connect(address), NULL);
+}
+
+struct grpc_client *grpc_client_take(int fd, SSL *tls)
+{
     struct grpc_client *client = calloc(1, sizeof(*client));
     nghttp2_session_callbacks *callbacks;
 
     assert_non_null(client);
-    client->fd = wire_connect(address);
+    client->fd = fd;
+    client->tls = tls;
+    if (tls != NULL) {
+        SSL_clear_mode(tls, SSL_MODE_AUTO_RETRY); /* A ticket is followed by no data */
+    }
     setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     assert_int_equal(nghttp2_session_callbacks_new(&callbacks), 0);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
@@ -171,7 +183,8 @@ static void client_write(struct grpc_client *client)
     ssize_t n;
 
     while (!client->closed && (n = nghttp2_session_mem_send(client->http2, &bytes)) > 0) {
-        if (!wire_write(client->fd, bytes, (size_t)n)) {
+        if (client->tls != NULL ? SSL_write(client->tls, bytes, (int)n) != n
+                                : !wire_write(client->fd, bytes, (size_t)n)) {
             client_closed(client);
         }
     }
@@ -189,7 +202,15 @@ static void client_turn(struct grpc_client *client, uint64_t until_ms)
     if (client->closed || poll(&poll_fd, 1, until_ms > now ? (int)(until_ms - now) : 0) <= 0) {
         return;
     }
-    n = recv(client->fd, bytes, sizeof(bytes), 0);
+    if (client->tls == NULL) {
+        n = recv(client->fd, bytes, sizeof(bytes), 0);
+    } else {
+        ERR_clear_error();
+        n = SSL_read(client->tls, bytes, sizeof(bytes));
+        if (n <= 0 && SSL_get_error(client->tls, (int)n) == SSL_ERROR_WANT_READ) {
+            return;
+        }
+    }
     if (n <= 0 || nghttp2_session_mem_recv(client->http2, bytes, (size_t)n) < 0) {
         client_closed(client);
     }
@@ -379,6 +400,7 @@ void grpc_client_close(struct grpc_client *client)
         call_free(client->calls);
     }
     nghttp2_session_del(client->http2);
+    SSL_free(client->tls);
     close(client->fd);
     free(client);
 }

@@ -3,6 +3,7 @@
 #ifndef TIERKV_TESTS_GRPC_H
 #define TIERKV_TESTS_GRPC_H
 
+#include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -22,6 +23,8 @@ struct grpc_result {
 
 /* Connects to "127.0.0.1:port". */
 struct grpc_client *grpc_client_open(const char *address);
+/* Takes over a connected socket, and its TLS after the handshake. `tls` may be NULL. */
+struct grpc_client *grpc_client_take(int fd, SSL *tls);
 /* Ends calls that are not closed, too. NULL is allowed. */
 void grpc_client_close(struct grpc_client *client);
 /* For raw bytes and to see whether the connection is closed; it belongs to the client. */

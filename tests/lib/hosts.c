@@ -6,6 +6,7 @@
 #include "lib/test.h"
 
 #include <fcntl.h>
+#include <net/if.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -104,6 +105,12 @@ const char *hosts_address(size_t host)
     return addresses[host];
 }
 
+int hosts_interface(size_t host)
+{
+    assert_true(host < n_hosts);
+    return (int)if_nametoindex(names[host]);
+}
+
 const char *const *hosts_prefix(size_t host)
 {
     static const char *prefix[] = {"/bin/ip", "netns", "exec", NULL, NULL};
@@ -161,8 +168,13 @@ void hosts_heal(void)
 
 bool hosts_mount_small(const char *folder, const char *image, size_t bytes)
 {
-    return run("truncate -s %zu '%s'; mkfs.ext4 -q -m 0 '%s'; mount -o loop '%s' '%s'", bytes,
-               image, image, image, folder);
+    return run("truncate -s %zu '%s'; mkfs.ext4 -q -m 0 '%s'", bytes, image, image) &&
+           hosts_mount_again(folder, image);
+}
+
+bool hosts_mount_again(const char *folder, const char *image)
+{
+    return run("mount -t ext4 -o loop '%s' '%s'", image, folder);
 }
 
 void hosts_unmount(const char *folder)

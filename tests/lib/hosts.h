@@ -25,12 +25,15 @@ size_t hosts_count(void);
 /* The address of a host, without a port. Static. */
 const char *hosts_address(size_t host);
 
+/* The number of the interface by which the bridge reaches the host. */
+int hosts_interface(size_t host);
+
 /* The words to put before a command, so that it runs on the host. NULL ends them. Static. The
  * started process becomes the command. */
 const char *const *hosts_prefix(size_t host);
 
-/* Threads that start between these two calls run on the host: they reach only what it reaches. The
- * caller itself is back after hosts_leave(). Start and separate nothing else in between. */
+/* Threads and processes that start between these two calls run on the host: they reach only what it
+ * reaches. The caller itself is back after hosts_leave(). Start and separate nothing else in between. */
 void hosts_enter(size_t host);
 void hosts_leave(void);
 
@@ -50,7 +53,9 @@ void hosts_heal(void);
  * it. Returns false if the machine offers no loop devices. hosts_unmount() or the end of the test
  * removes it. */
 bool hosts_mount_small(const char *folder, const char *image, size_t bytes);
-/* Unmounts it for the test. A node that started earlier keeps it until the node ends. */
+/* Mounts the file system of an image again, with what it has. */
+bool hosts_mount_again(const char *folder, const char *image);
+/* Unmounts it for the test. A node keeps its open files until it ends. */
 void hosts_unmount(const char *folder);
 
 #endif
