@@ -245,6 +245,18 @@ foreach(source ${integration_sources})
 endforeach()
 endif()
 
+# The program behind tests/chaos.
+if(TARGET tierkvd)
+  file(GLOB disturbance_sources CONFIGURE_DEPENDS disturbance/*.c)
+  add_executable(chaos ${disturbance_sources})
+  target_link_libraries(chaos PRIVATE testlib tierkv_backup PkgConfig::TIERKV_XXHASH)
+  target_compile_options(chaos PRIVATE ${test_code_options})
+  add_dependencies(chaos tierkvd)
+  add_test(NAME chaos COMMAND chaos 2)
+  set_tests_properties(chaos PROPERTIES LABELS "chaos;slow" TIMEOUT ${time_max_s} SKIP_RETURN_CODE 77
+                       ENVIRONMENT "${environment}")
+endif()
+
 # The simulation: real nodes over simulated clocks, disks and networks. Its objects are named before the
 # libraries, so that they take the place of libuv, of the wire and of the log's disk.
 file(GLOB sim_sources CONFIGURE_DEPENDS sim/sim_*.c)

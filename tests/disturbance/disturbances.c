@@ -1,0 +1,310 @@
+/* See disturbances.h. Each disturbance has a victim, mostly the leader, and heals what it has done.
+ * While only one node suffers, the others must go on taking writes. */
+#include "disturbance/disturbances.h"
+
+#include "disturbance/delay.h"
+#include "disturbance/disks.h"
+#include "disturbance/nodes.h"
+#include "disturbance/report.h"
+#include "disturbance/workloads.h"
+#include "lib/hosts.h"
+
+#include <signal.h>
+
+/* More than a node can keep in memory and in its warm tier, if a disk takes nothing. */
+#define BEYOND_TIERS_BYTES (4u << 20)
+#define SOME_BYTES         (100u << 10)
+#define WRITING_MS_MAX     15000
+
+struct blow {
+    const char *name;
+    size_t victim;
+    enum disk_kind disk;
+    struct random random;
+};
+
+static uint64_t between(struct blow *blow, uint64_t least, uint64_t most)
+{
+    return least + random_below(&blow->random, most - least + 1);
+}
+
+/* A voter that is not the victim. */
+static size_t other_voter(struct blow *blow)
+{
+    return (blow->victim + between(blow, 1, VOTERS_N - 1)) % VOTERS_N;
+}
+
+/* Waits until so many more bytes are acknowledged, or as many as a slow machine manages. Only a
+ * standstill of all writes is a hang. */
+static void expect_writes(const struct blow *blow, uint64_t bytes)
+{
+    const uint64_t goal = ballast_written() + bytes, until_ms = clock_now_ms() + WRITING_MS_MAX;
+
+    ballast_hurry_until(goal);
+    do {
+        const uint64_t revision = store_acknowledged();
+        NODES_UNTIL(store_acknowledged() > revision, "writes go on during: %s", blow->name);
+    } while (ballast_written() < goal && clock_now_ms() < until_ms && !nodes_hang());
+    ballast_hurry_until(0);
+    report_count(SECTION_JUDGED, "times that writes had to go on", 1);
+}
+
+/* ---- Processes ---- */
+
+static void kill_one(struct blow *blow)
+{
+    node_kill(blow->victim);
+    if (between(blow, 0, 1) == 0) {
+        expect_writes(blow, between(blow, 0, 3) == 0 ? BEYOND_TIERS_BYTES : SOME_BYTES);
+    }
+    node_start(blow->victim);
+}
+
+/* Also while they start. */
+static void kill_many(struct blow *blow)
+{
+    for (uint64_t n = between(blow, 3, 6); n > 0; n--) {
+        const size_t node = between(blow, 0, 1) == 0 ? blow->victim : between(blow, 0, NODES_N - 1);
+        node_kill(node);
+        node_start(node);
+        nodes_sleep(between(blow, 0, 300));
+    }
+}
+
+static void restart(struct blow *blow)
+{
+    node_stop(blow->victim);
+    node_start(blow->victim);
+}
+
+static void power_cut(size_t first, size_t n)
+{
+    for (size_t node = first; node < first + n; node++) {
+        node_signal(node, SIGKILL);
+    }
+    for (size_t node = first; node < first + n; node++) {
+        node_kill(node);
+        disk_fail(disk_of(node, DISK_DATA));
+        disk_fail(disk_of(node, DISK_COLD));
+    }
+    for (size_t node = first; node < first + n; node++) {
+        disk_remount(disk_of(node, DISK_DATA));
+        disk_remount(disk_of(node, DISK_COLD));
+        node_start(node);
+    }
+}
+
+static void power_cut_one(struct blow *blow)
+{
+    power_cut(blow->victim, 1);
+}
+
+static void power_cut_all(struct blow *blow)
+{
+    power_cut(0, NODES_N);
+}
+
+static void pause_one(struct blow *blow)
+{
+    node_signal(blow->victim, SIGSTOP);
+    nodes_sleep(between(blow, 100, 2 * nodes_election_ms()));
+    if (between(blow, 0, 1) == 0) {
+        expect_writes(blow, SOME_BYTES);
+    }
+    client_hurry_all(500);
+    node_signal(blow->victim, SIGCONT);
+}
+
+static void replace(struct blow *blow)
+{
+    nodes_expect_ready();
+    node_replace(blow->victim);
+}
+
+/* ---- The network ---- */
+
+static void isolate(struct blow *blow, unsigned directions)
+{
+    hosts_isolate(blow->victim, directions);
+    client_hurry_all(300);
+    nodes_sleep(nodes_election_ms());
+    expect_writes(blow, SOME_BYTES);
+    client_hurry_all(300);
+    nodes_sleep(between(blow, 0, 500));
+    hosts_heal();
+    report_note("the network is whole");
+    nodes_sleep(between(blow, 300, 1000));
+}
+
+static void partition(struct blow *blow)
+{
+    isolate(blow, HOSTS_SENDS | HOSTS_HEARS);
+}
+
+static void partition_one_way(struct blow *blow)
+{
+    isolate(blow, between(blow, 0, 1) == 0 ? HOSTS_SENDS : HOSTS_HEARS);
+}
+
+/* Perhaps no majority is left. */
+static void cut_links(struct blow *blow)
+{
+    hosts_part(blow->victim, other_voter(blow));
+    for (uint64_t n = between(blow, 0, 4); n > 0; n--) {
+        const size_t from = between(blow, 0, NODES_N - 1);
+        hosts_cut(from, (from + between(blow, 1, NODES_N - 1)) % NODES_N);
+    }
+    nodes_sleep(between(blow, 500, 3 * nodes_election_ms()));
+    hosts_heal();
+}
+
+/* The old leader learns late that it has a successor. All clients begin at that moment. */
+static void hand_over_late(struct blow *blow)
+{
+    const uint64_t delay_ms = between(blow, nodes_election_ms() / 5, nodes_election_ms() / 2);
+    struct client *admin = nodes_admin();
+    char body[32];
+
+    blow->victim = nodes_leader();
+    client_suspect(blow->victim);
+    const size_t successor = other_voter(blow);
+    snprintf(body, sizeof(body), "{\"id\":\"n%zu\"}", successor);
+    delay_begin(blow->victim, delay_ms);
+    nodes_sleep(delay_ms);
+    admin->node = blow->victim;
+    client_request(
+        admin,
+        &(struct request){.method = "POST", .path = "/transfer", .body = body, .timeout_ms = 50});
+    const uint64_t until_ms = clock_now_ms() + 2 * nodes_election_ms();
+    while (!node_leads(successor) && clock_now_ms() < until_ms) {
+        nodes_sleep(5);
+    }
+    client_hurry_all(delay_ms);
+    report_note("n%zu %s", successor, clock_now_ms() < until_ms ? "leads" : "does not lead");
+    nodes_sleep(2 * delay_ms);
+    delay_end();
+}
+
+/* ---- Disks ---- */
+
+static void disk_full(struct blow *blow)
+{
+    struct disk *disk = disk_of(blow->victim, blow->disk);
+
+    disk_fill(disk, between(blow, 0, 1) == 0 ? 0 : between(blow, 0, 50u << 20));
+    nodes_sleep(between(blow, 200, 1000));
+    expect_writes(blow, BEYOND_TIERS_BYTES);
+    disk_free(disk);
+}
+
+static void disk_failing(struct blow *blow)
+{
+    struct disk *disk = disk_of(blow->victim, blow->disk);
+
+    disk_fail(disk);
+    expect_writes(blow, BEYOND_TIERS_BYTES);
+    node_kill(blow->victim);
+    disk_remount(disk);
+    node_start(blow->victim);
+}
+
+static void disk_hanging(struct blow *blow)
+{
+    struct disk *disk = disk_of(blow->victim, blow->disk);
+
+    disk_freeze(disk);
+    nodes_sleep(between(blow, 200, 2000));
+    expect_writes(blow, BEYOND_TIERS_BYTES);
+    disk_thaw(disk);
+}
+
+/* ---- The order ---- */
+
+static const struct disturbance {
+    const char *name;
+    void (*run)(struct blow *blow);
+    unsigned weight;
+    bool may_be_slow; /* A disk of the victim may be slow meanwhile */
+    enum disk_kind disk;
+} disturbances[] = {
+    {"kill", kill_one, 2, true, 0},
+    {"kills in a row", kill_many, 1, false, 0},
+    {"restart", restart, 1, true, 0},
+    {"power cut", power_cut_one, 1, false, 0},
+    {"power cut of all nodes", power_cut_all, 1, false, 0},
+    {"pause", pause_one, 2, true, 0},
+    {"replaced node", replace, 1, false, 0},
+    {"partition", partition, 3, true, 0},
+    {"one-way partition", partition_one_way, 2, true, 0},
+    {"cut links", cut_links, 1, true, 0},
+    {"late messages during a handover", hand_over_late, 4, false, 0},
+    {"data disk full", disk_full, 1, false, DISK_DATA},
+    {"data disk failing", disk_failing, 1, false, DISK_DATA},
+    {"data disk hanging", disk_hanging, 1, false, DISK_DATA},
+    {"cold disk full", disk_full, 1, false, DISK_COLD},
+    {"cold disk failing", disk_failing, 1, false, DISK_COLD},
+    {"cold disk hanging", disk_hanging, 1, false, DISK_COLD},
+};
+#define DISTURBANCES_N (sizeof(disturbances) / sizeof(disturbances[0]))
+
+/* Like cards: none comes again before all have come as often as their weight says. */
+static const struct disturbance *draw(struct random *random)
+{
+    static unsigned left[DISTURBANCES_N], n_left;
+    size_t i = 0;
+
+    if (n_left == 0) {
+        for (size_t j = 0; j < DISTURBANCES_N; j++) {
+            n_left += left[j] = disturbances[j].weight;
+        }
+    }
+    for (uint64_t card = random_below(random, n_left--); card >= left[i]; i++) {
+        card -= left[i];
+    }
+    left[i]--;
+    return &disturbances[i];
+}
+
+static void strike(const struct disturbance *disturbance, uint64_t seed)
+{
+    struct blow blow = {.name = disturbance->name, .disk = disturbance->disk};
+
+    random_init(&blow.random, seed);
+    const size_t leader = nodes_leader();
+    blow.victim = between(&blow, 0, 2) == 0 ? between(&blow, 0, NODES_N - 1) : leader;
+    report_note("%s: n%zu, while n%zu leads", blow.name, blow.victim, leader);
+    report_count(SECTION_DISTURBANCES, blow.name, 1);
+    client_suspect(blow.victim);
+    if (blow.disk == DISK_COLD) {
+        node_excuse_history(blow.victim);
+    }
+    if (disturbance->may_be_slow && between(&blow, 0, 2) > 0) {
+        const enum disk_kind kind = between(&blow, 0, 2) > 0 ? DISK_DATA : DISK_COLD;
+        const char *name = kind == DISK_DATA ? "data disk slow" : "cold disk slow";
+        report_note("%s: n%zu", name, blow.victim);
+        report_count(SECTION_DISTURBANCES, name, 1);
+        disk_slow_down(disk_of(blow.victim, kind), random_next(&blow.random));
+    }
+    disturbance->run(&blow);
+    nodes_sleep(between(&blow, 0, 500));
+    disk_steady();
+    report_note("healed");
+    if (between(&blow, 0, 3) > 0) { /* Else the next one meets a node that recovers */
+        nodes_expect_ready();
+        expect_writes(&(struct blow){.name = "no disturbance"}, 1);
+    }
+}
+
+void disturbances_run(struct random *random, uint64_t duration_ms)
+{
+    const uint64_t until_ms = clock_now_ms() + duration_ms;
+
+    /* The cold tier is in use from the beginning. */
+    expect_writes(&(struct blow){.name = "no disturbance"}, BALLAST_BYTES);
+    do {
+        const struct disturbance *disturbance = draw(random);
+        strike(disturbance, random_next(random));
+    } while (clock_now_ms() < until_ms && !nodes_hang());
+    nodes_expect_ready();
+    expect_writes(&(struct blow){.name = "no disturbance"}, SOME_BYTES);
+}

@@ -1,0 +1,26 @@
+/* One round: a new cluster, clients, disturbances one after the other, and the judgement.
+ *
+ * The seed decides the settings and the order of the disturbances. It cannot decide what happens at
+ * the same time, so that a repeated round may end otherwise. */
+#ifndef TIERKV_TESTS_DISTURBANCE_ROUND_H
+#define TIERKV_TESTS_DISTURBANCE_ROUND_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* No disturbance begins after this time. */
+#define ROUND_MS 30000
+/* What has not happened after this time hangs. Where all is well it takes a few seconds. */
+#define PATIENCE_MS 60000
+
+/* Whether the cluster of this round has TLS and users. */
+static inline bool round_is_secure(uint64_t seed)
+{
+    return seed % 2 == 1;
+}
+
+/* Call this once in a process without threads, and then end the process. Findings go to report.h.
+ * Returns false if the machine offers no namespaces or loop devices. */
+bool round_run(uint64_t seed, const char *folder);
+
+#endif

@@ -1,0 +1,39 @@
+/* What the clients do. Each workload has some clients, each a thread that takes turn after turn. */
+#ifndef TIERKV_TESTS_DISTURBANCE_WORKLOADS_H
+#define TIERKV_TESTS_DISTURBANCE_WORKLOADS_H
+
+#include "disturbance/store.h"
+
+struct workload {
+    size_t n_clients;
+    uint64_t pause_ms; /* Between two turns of a client, on average */
+    /* Begins with a node and an API that were chosen by chance. */
+    void (*turn)(struct client *client);
+    /* Optional. The main thread calls them before the clients start, and after they have stopped and
+     * the cluster is healed. */
+    void (*begin)(struct client *client);
+    void (*end)(struct client *client);
+};
+
+extern const struct workload workload_registers, workload_accounts, workload_locks, workload_leases,
+    workload_watches, workload_past, workload_ballast, workload_backups;
+
+/* About so much ballast is in the store, once each of its keys is written. */
+#define BALLAST_BYTES (2u << 20)
+#define BALLAST_KEYS  "ballast/"
+/* Bytes of ballast that were acknowledged so far. */
+uint64_t ballast_written(void);
+/* Its clients hardly pause until ballast_written() has reached this. */
+void ballast_hurry_until(uint64_t bytes);
+
+#define ACCOUNTS_KEYS KEYS "account/"
+/* Reports a list of the accounts that does not have the right sum. */
+void accounts_judge(const struct reading *reading, bool may_be_empty);
+
+/* Runs the watch once. Returns whether it has told of an event by now. If not, it gets more time. */
+bool watch_hears(struct client *client, struct watch *watch);
+
+/* Founds a cluster from the last backup, and tells the chronicle what it has. After nodes_close(). */
+void backups_restore(void);
+
+#endif
