@@ -297,7 +297,7 @@ int tierkv_lease_get(struct tierkv_client *client, uint64_t lease, char **ret_js
 
 struct tierkv_lock_options {
     uint64_t ttl_ms;   /* The lock is lost if its lease is not renewed for this time; 0: 15 s */
-    uint64_t wait_ms;  /* How long to wait while another client holds it; 0: not at all */
+    uint64_t wait_ms;  /* How long to wait for it; 0: not at all; UINT64_MAX: for ever */
     const void *value; /* The key's value while it is locked, such as who holds it; may be NULL */
     size_t value_len;
 };
@@ -307,7 +307,9 @@ struct tierkv_holding {
     uint64_t token; /* Grows with each holder: others may refuse writes with an older one */
 };
 
-/* Locks a key. TIERKV_LOCKED: another client held it all the time. */
+/* Locks a key. TIERKV_LOCKED: another client held it all the time. Once a server has been reached, the wait goes
+ * on through failovers and outages, and keeps its place in the queue. Renew the lease before you rely on the
+ * lock: it lasts for ttl_ms from the start of a successful renewal. */
 int tierkv_lock(struct tierkv_client *client, const void *key, size_t key_len,
                 const struct tierkv_lock_options *options, struct tierkv_holding *ret_lock);
 /* Releases it, and ends its lease. TIERKV_NOT_FOUND or TIERKV_REFUSED: it was lost before. */

@@ -69,18 +69,11 @@ struct progress {
     int error;               /* Result of the last try */
 };
 
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 static void once_make(char *header, size_t size)
 {
     uint64_t random[2] = {0};
     if (getrandom(random, sizeof(random), 0) < 0) {
-        random[0] = now_ms();
+        random[0] = exchange_now_ms();
         random[1] = (uint64_t)(uintptr_t)header;
     }
     snprintf(header, size, "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0], random[1]);
@@ -107,13 +100,12 @@ int call_target(struct tierkv_client *client, const char *prefix, const void *ke
     return 0;
 }
 
-/* Returns early if the client is cancelled. */
-static void sleep_ms(const struct tierkv_client *client, uint64_t ms)
+void call_sleep(const struct tierkv_client *client, uint64_t ms)
 {
     const struct timespec slice = {.tv_nsec = SLEEP_SLICE_MS * 1000000L};
-    uint64_t until = now_ms() + ms;
+    uint64_t until = exchange_now_ms() + ms;
 
-    while (now_ms() < until && !exchange_cancelled(client->exchange)) {
+    while (exchange_now_ms() < until && !exchange_cancelled(client->exchange)) {
         nanosleep(&slice, NULL);
     }
 }
@@ -280,10 +272,10 @@ static bool pause_between_rounds(const struct tierkv_client *client, struct prog
     if (wait_ms < progress->retry_after_ms) {
         wait_ms = progress->retry_after_ms;
     }
-    if (now_ms() + wait_ms >= progress->deadline_ms) {
+    if (exchange_now_ms() + wait_ms >= progress->deadline_ms) {
         return false;
     }
-    sleep_ms(client, wait_ms);
+    call_sleep(client, wait_ms);
     progress->pause_ms =
         progress->pause_ms * 2 < PAUSE_MS_MAX ? progress->pause_ms * 2 : PAUSE_MS_MAX;
     progress->retry_after_ms = 0;
@@ -336,6 +328,13 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .cautious = cautious || call->sink != NULL,
         .sink = call->sink,
         .context = call->context};
+    char waited[64];
+    if (call->queued_ms != 0) {
+        snprintf(waited, sizeof(waited), "tierkv-waited: %" PRIu64 "ms",
+                 exchange_now_ms() - call->queued_ms);
+        request.header = waited;
+        request.pulse = "/leader";
+    }
     if (client->prefers_tls && !endpoint_is_tls(endpoint)) {
         char with_tls[ENDPOINT_BYTES_MAX];
         endpoint_with(endpoint, true, with_tls);
@@ -377,7 +376,7 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
 int call_run(struct tierkv_client *client, const struct call *call,
              struct exchange_answer *ret_answer)
 {
-    struct progress progress = {.deadline_ms = now_ms() + client->timeout_ms,
+    struct progress progress = {.deadline_ms = exchange_now_ms() + client->timeout_ms,
                                 .pause_ms = PAUSE_MS_MIN,
                                 .error = TIERKV_TIMEOUT};
     client->status = 0;
@@ -388,7 +387,7 @@ int call_run(struct tierkv_client *client, const struct call *call,
     }
     client->repeat = false;
     for (;;) {
-        uint64_t now = now_ms();
+        uint64_t now = exchange_now_ms();
         if (now >= progress.deadline_ms) {
             break;
         }

@@ -40,7 +40,10 @@ struct call {
     bool write;    /* Changes something, so that a lost answer leaves the outcome unknown */
     bool anywhere; /* Any node may answer: ask the endpoints, not the leader */
     uint64_t wait_ms; /* The server may take so long beyond the client's time limit */
-    bool search;      /* Only one node has it: the others answer 410 */
+    /* Not 0: the request waits in a queue of the leader, since this time of exchange_now_ms(). A try ends when its
+     * node hangs or does not lead. It takes the place of `header` and `once` */
+    uint64_t queued_ms;
+    bool search; /* Only one node has it: the others answer 410 */
     /* Not NULL: gets the body as it arrives, on a connection of its own. Returns 0 to go on. Once it got
      * something, the call is not repeated. */
     int (*sink)(void *context, const void *bytes, size_t n);
@@ -58,6 +61,9 @@ int call_run(struct tierkv_client *client, const struct call *call,
 
 /* The same for a call whose answer is JSON. Call json_decref() on *ret_root. */
 int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root);
+
+/* Returns early if the client is cancelled. */
+void call_sleep(const struct tierkv_client *client, uint64_t ms);
 
 /* Notes a failure that was found before anything was sent, or in an answer. Returns `error`. */
 int call_fail(struct tierkv_client *client, int error, const char *text);

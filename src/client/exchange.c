@@ -24,17 +24,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define HTTP2_BODY_BYTES_MAX ((size_t)1 << 20)
 
 /* libcurl knows when its own time limits are due. This limit is a safeguard. */
 #define POLL_MS_MAX 1000
 
+#define PULSE_EVERY_MS   1000
+#define PULSE_TIMEOUT_MS 2000
+
 struct exchange {
     CURL *curl;
     CURLM *multi; /* Owns the connections; another thread can wake it */
     _Atomic bool cancelled;
-    bool reuse_broken; /* libcurl before 8.0; see version_and_reuse() */
+    struct exchange *_Atomic second; /* For pulses; NULL until the first */
+    bool reuse_broken;               /* libcurl before 8.0; see version_and_reuse() */
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
     const struct credentials *credentials;
@@ -54,6 +59,13 @@ struct reception {
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
 static CURLcode global_status;
+
+uint64_t exchange_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
 
 static void global_open(void)
 {
@@ -84,6 +96,7 @@ void exchange_close(struct exchange *exchange)
     if (exchange == NULL) {
         return;
     }
+    exchange_close(exchange->second);
     curl_easy_cleanup(exchange->curl);
     curl_multi_cleanup(exchange->multi);
     free(exchange);
@@ -93,6 +106,9 @@ void exchange_cancel(struct exchange *exchange)
 {
     atomic_store(&exchange->cancelled, true);
     curl_multi_wakeup(exchange->multi); /* The only libcurl call that any thread may make */
+    if (exchange->second != NULL) {
+        exchange_cancel(exchange->second);
+    }
 }
 
 bool exchange_cancelled(const struct exchange *exchange)
@@ -327,6 +343,27 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
     return headers;
 }
 
+static bool pulse_is_felt(struct exchange *exchange, const struct exchange_request *request)
+{
+    struct exchange *second = exchange->second;
+    if (second == NULL && exchange_open(exchange->credentials, &second) != 0) {
+        return true; /* The request's own time limit remains */
+    }
+    exchange->second = second;
+    struct exchange_answer answer = {0};
+    if (!exchange_cancelled(exchange)) {
+        exchange_run(second,
+                     &(struct exchange_request){.method = "GET",
+                                                .endpoint = request->endpoint,
+                                                .target = request->pulse,
+                                                .timeout_ms = PULSE_TIMEOUT_MS,
+                                                .connect_timeout_ms = PULSE_TIMEOUT_MS},
+                     &answer);
+    }
+    exchange_answer_free(&answer);
+    return answer.status == 200;
+}
+
 /* Like curl_easy_perform(), but exchange_cancel() can end it.
  *
  * Over HTTP/2, libcurl 7.88 may hold back the end of an answer that it has read, and then wait for the
@@ -336,12 +373,25 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     CURLcode code = CURLE_ABORTED_BY_CALLBACK;
     CURLMcode status = curl_multi_add_handle(exchange->multi, exchange->curl);
     int running = 1, wait_ms = 1;
+    uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
+    bool is_alive = true;
 
     while (status == CURLM_OK && !exchange_cancelled(exchange)) {
         size_t received = reception->received;
         status = curl_multi_perform(exchange->multi, &running);
         if (status != CURLM_OK || running == 0) {
             break;
+        }
+        if (!is_alive) {
+            /* Only a closed connection surely tells the server that nobody waits. */
+            curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, 1L);
+            code = CURLE_OPERATION_TIMEDOUT;
+            break;
+        }
+        if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms) {
+            is_alive = pulse_is_felt(exchange, reception->request);
+            pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
+            continue; /* The answer may have come meanwhile */
         }
         wait_ms = reception->received > received ? 1 : 2 * wait_ms;
         wait_ms = wait_ms < POLL_MS_MAX ? wait_ms : POLL_MS_MAX;

@@ -23,6 +23,9 @@ struct exchange_request {
     const char *header;       /* One more line; NULL: none */
     uint64_t timeout_ms;      /* For the whole exchange; at least 1 */
     uint64_t connect_timeout_ms;
+    /* Not NULL: while the answer is awaited, a second connection asks for this target each second. Unless
+     * that gets 200 soon, the exchange ends with EXCHANGE_TIMEOUT */
+    const char *pulse;
     bool cautious; /* Use HTTP/1.1, as for large bodies; see exchange.c */
     /* Not NULL: gets the body of a 2xx answer as it arrives, and returns 0 to go on. Then timeout_ms is
      * the longest silence. */
@@ -69,5 +72,8 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
 void exchange_cancel(struct exchange *exchange);
 bool exchange_cancelled(const struct exchange *exchange);
 void exchange_answer_free(struct exchange_answer *answer);
+
+/* The clock of all time limits. */
+uint64_t exchange_now_ms(void);
 
 #endif

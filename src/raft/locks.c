@@ -10,6 +10,9 @@
 #include <string.h>
 
 #define CHECK_EVERY_MS 1000
+/* An arrival is a time in these steps, so that writes of the same millisecond keep their order. */
+#define ARRIVALS_PER_MS 1024
+#define WAITED_MS_MAX   (UINT64_C(1) << 40)
 
 struct lock_queue {
     struct lock_queue *next; /* In its bucket */
@@ -141,8 +144,13 @@ static struct lock_queue **queue_try(struct replica *replica, struct lock_queue 
 bool locks_take(struct replica *replica, struct replica_operation *operation)
 {
     struct locks *locks = &replica->locks;
-    operation->wait_until_ms = replica_now_ms(replica) + operation->wait_ms;
-    operation->arrival = ++locks->arrivals;
+    const uint64_t now = replica_now_ms(replica);
+    const uint64_t arrival = (WAITED_MS_MAX + now) * ARRIVALS_PER_MS;
+    const uint64_t waited_ms =
+        operation->waited_ms < WAITED_MS_MAX ? operation->waited_ms : WAITED_MS_MAX;
+    locks->arrival = arrival > locks->arrival ? arrival : locks->arrival + 1;
+    operation->arrival = locks->arrival - waited_ms * ARRIVALS_PER_MS;
+    operation->wait_until_ms = now + operation->wait_ms;
     size_t at;
     struct command_op op = lock_of(operation, &at);
     struct lock_queue *queue = *queue_place(locks, op.key, op.key_len);

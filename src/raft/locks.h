@@ -5,7 +5,8 @@
  * queue behind it. The leases of all that wait are renewed meanwhile.
  *
  * The queues are in the leader's memory. If it loses leadership, the writes return, and their
- * requesters ask the next leader. Raft loop. */
+ * requesters ask the next leader. They tell it how long they have waited, which restores the order.
+ * Raft loop. */
 #ifndef TIERKV_RAFT_LOCKS_H
 #define TIERKV_RAFT_LOCKS_H
 
@@ -25,8 +26,8 @@ struct lock_queue;
 struct locks {
     struct lock_queue *buckets[LOCKS_BUCKETS]; /* By the hash of the key */
     size_t n;                                  /* Writes that wait */
-    uint64_t arrivals;
-    uint64_t check_ms; /* When to look at all queues next */
+    uint64_t arrival;                          /* The latest */
+    uint64_t check_ms;                         /* When to look at all queues next */
 };
 
 /* Takes a write with wait_ms that has just arrived. True: others wait for its lock, and it queues

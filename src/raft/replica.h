@@ -104,6 +104,8 @@ struct replica_operation {
             /* If another lease holds the lock that the command takes: how long to wait for it, in the
              * order of arrival. Then REPLICA_REFUSED */
             uint64_t wait_ms;
+            uint64_t
+                waited_ms; /* In earlier requests: it counts as having arrived so much earlier */
             uint64_t wait_until_ms, arrival; /* For the replica's use */
             /* Results of a transaction. refused_at, present: if it was refused, the operation of the
              * command, from 0, and the mod_revision of its key. counts: if it deletes, how many keys

@@ -34,7 +34,7 @@ struct taking {
     uint64_t lease;
     bool is_made;      /* The lease was made for this lock */
     bool is_confirmed; /* This node has applied what was committed when the request came */
-    uint64_t ttl_ms, wait_ms;
+    uint64_t ttl_ms, wait_ms, waited_ms;
     const char *value;
     size_t value_len;
 };
@@ -205,6 +205,7 @@ static void lock_submit(struct request *request)
 
     if (lock != NULL) {
         lock->wait_ms = taking->wait_ms;
+        lock->waited_ms = taking->waited_ms;
     }
     request->no_timeout = taking->wait_ms > 0;
     if (taking->wait_ms > 0 && !taking->is_made &&
@@ -313,13 +314,31 @@ static bool body_read(h2o_req_t *req, struct loop *loop, struct taking *taking)
     return valid;
 }
 
+/* A header, since earlier releases refuse unknown members of the body. false: the request was refused. */
+static bool waited_read(h2o_req_t *req, struct loop *loop, struct taking *taking)
+{
+    const ssize_t at = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-waited"), -1);
+
+    if (at >= 0) {
+        const h2o_iovec_t value = req->headers.entries[at].value;
+        if (!parameter_duration_read(h2o_strdup(&req->pool, value.base, value.len).base,
+                                     &taking->waited_ms)) {
+            respond_error(req, loop, 400, "invalid_header",
+                          "tierkv-waited must be a duration such as 90s", OUTCOME_NOT_APPLIED);
+            return false;
+        }
+    }
+    return true;
+}
+
 static void lock_take(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
 {
     struct taking *taking = h2o_mem_alloc_pool(&req->pool, sizeof(*taking));
     struct request *request;
 
     *taking = (struct taking){0};
-    if (!body_read(req, loop, taking) || (request = request_new(req, loop)) == NULL) {
+    if (!body_read(req, loop, taking) || !waited_read(req, loop, taking) ||
+        (request = request_new(req, loop)) == NULL) {
         return;
     }
     if (taking->lease == 0) {

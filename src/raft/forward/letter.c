@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define QUESTION_BYTES 24 /* Without the command */
+#define WAITED_BYTES   8
 #define ANSWER_BYTES   36 /* Without what follows the number of counts */
 
 enum letter_type {
@@ -35,7 +36,9 @@ bool letter_question_write(struct mail *mail, uint64_t number,
 {
     bool write = operation->type == REPLICA_WRITE;
     size_t bytes = write ? operation->command_bytes : 0;
-    unsigned char *letter = mail_add(mail, number, QUESTION_BYTES + bytes);
+    bool waits = write && operation->wait_ms > 0;
+    unsigned char *letter =
+        mail_add(mail, number, QUESTION_BYTES + bytes + (waits ? WAITED_BYTES : 0));
     if (letter == NULL) {
         return false;
     }
@@ -45,6 +48,10 @@ bool letter_question_write(struct mail *mail, uint64_t number,
         little_endian_put(letter + 4, operation->deletes ? LETTER_DELETES : LETTER_WRITE, 4);
         little_endian_put(letter + 8, wait_ms, 8);
         memcpy(letter + QUESTION_BYTES, operation->command, bytes);
+        if (waits) {
+            little_endian_put(letter + QUESTION_BYTES + bytes,
+                              operation->waited_ms + (operation->wait_ms - wait_ms), WAITED_BYTES);
+        }
     } else if (is_lease(operation->type)) {
         bool renews = operation->type == REPLICA_LEASE_RENEW;
         little_endian_put(letter + 4, renews ? LETTER_LEASE_RENEW : LETTER_LEASE_GET, 4);
@@ -115,6 +122,10 @@ bool letter_question_read(const unsigned char *letter, size_t bytes,
     operation->type = REPLICA_WRITE;
     operation->deletes = type == LETTER_DELETES;
     operation->wait_ms = number;
+    if (bytes - QUESTION_BYTES - command_bytes >= WAITED_BYTES) {
+        operation->waited_ms =
+            little_endian_get(letter + QUESTION_BYTES + command_bytes, WAITED_BYTES);
+    }
     return command_read(letter + QUESTION_BYTES, command_bytes, operation);
 }
 

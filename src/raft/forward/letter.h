@@ -6,6 +6,7 @@
  *   u64 wait_ms, or the id of a lease         u64 index, revision, present
  *   u64 allowed_by                            u32 number of counts; counts, u32 each
  *   command
+ *   u64 waited_ms, if it waits. Optional: 0.2.0 neither writes nor reads it
  *
  * About a lease, the answer has ttl_ms and left_ms in the places of revision and present, and in place of
  * the counts the owner's text and the keys. Before each of these stands its size, u32. refused_at tells

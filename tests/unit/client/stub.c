@@ -90,6 +90,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     field_copy(req, "content-type", request.content_type, sizeof(request.content_type));
     field_copy(req, "authorization", request.authorization, sizeof(request.authorization));
     field_copy(req, "tierkv-forward", request.forward, sizeof(request.forward));
+    field_copy(req, "tierkv-waited", request.waited, sizeof(request.waited));
     h2o_iovec_t body =
         h2o_strdup(&req->pool, req->entity.base != NULL ? req->entity.base : "", req->entity.len);
     request.body = body.base;

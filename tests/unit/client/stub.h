@@ -12,8 +12,8 @@ struct stub_request {
     char method[16];
     char path[2048]; /* As sent, query included */
     char content_type[64];
-    char authorization[128], forward[16]; /* Header fields; empty: there was none */
-    const char *body;                     /* NUL-terminated; until the script returns */
+    char authorization[128], forward[16], waited[32]; /* Header fields; empty: there was none */
+    const char *body;                                 /* NUL-terminated; until the script returns */
     size_t body_len;
 };
 

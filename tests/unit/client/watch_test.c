@@ -185,6 +185,28 @@ static void a_lock_that_another_client_holds_has_a_code_of_its_own(void **state)
     close_story();
 }
 
+static void a_wait_for_a_lock_goes_on_and_tells_its_age(void **state)
+{
+    struct story story = {
+        .answers = {{.status = 409, .body = "{\"error\":{\"code\":\"locked\"}}"},
+                    {.status = 404, .body = "{\"error\":{\"code\":\"no_such_lease\"}}"},
+                    {.status = 200, .body = "{\"token\":118,\"lease\":\"8800\"}"}},
+        .n_answers = 3};
+    struct tierkv_holding lock = {0};
+    (void)state;
+    open_story(&story);
+    assert_int_equal(
+        tierkv_lock(client, "a", 1, &(struct tierkv_lock_options){.wait_ms = UINT64_MAX}, &lock),
+        0);
+    assert_int_equal(lock.token, 118);
+    /* A busy machine makes the client ask in between whether the node is alive. */
+    if (stub_requests(stub) == 3) {
+        assert_non_null(strstr(story.body, "\"wait\":\"600000ms\""));
+        assert_true(atoi(story.last.waited) >= 500);
+    }
+    close_story();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +215,7 @@ int main(void)
         cmocka_unit_test(a_watch_on_its_own_thread_says_when_changes_are_gone),
         cmocka_unit_test(a_transaction_is_sent_with_conditions_and_any_bytes),
         cmocka_unit_test(a_lock_that_another_client_holds_has_a_code_of_its_own),
+        cmocka_unit_test(a_wait_for_a_lock_goes_on_and_tells_its_age),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -61,10 +61,51 @@ static void who_waits_at_a_follower_gets_the_lock(void **state)
     assert_int_equal(waiter.status, 0);
 }
 
+static struct replica_operation *wait_begin(struct node *node, struct inbox *reply, uint64_t lease,
+                                            uint64_t waited_ms)
+{
+    const struct command_op op = {
+        .type = COMMAND_OP_LOCK, .key = "l", .key_len = 1, .lease = lease};
+    struct replica_operation *operation = replica_command_new(COMMAND_TXN, &op, 1);
+    operation->wait_ms = WAIT_MS_MAX;
+    operation->waited_ms = waited_ms;
+    operation->forward = true;
+    operation->reply = reply;
+    assert_int_equal(replica_submit(node->replica, operation), 0);
+    return operation;
+}
+
+static void who_has_waited_before_gets_its_place_back(void **state)
+{
+    struct fixture *fixture = *state;
+    nodes_know_all(fixture);
+    struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
+    WAIT_UNTIL(lease_set(leader, 1) == 0);
+    for (uint64_t lease = 2; lease <= 4; lease++) {
+        assert_int_equal(lease_set(leader, lease), 0);
+    }
+    assert_int_equal(lock(leader, COMMAND_OP_LOCK, 1, 0), 0);
+    struct replica_operation *by_lease[5];
+    by_lease[4] = wait_begin(follower, leader->reply, 4, 0);
+    by_lease[2] = wait_begin(follower, leader->reply, 2, 7200000);
+    by_lease[3] = wait_begin(follower, leader->reply, 3, 3600000);
+    /* It follows them through the log, so that all three wait afterwards. */
+    assert_int_equal(lock(follower, COMMAND_OP_LOCK, 1, 0), 0);
+    for (uint64_t lease = 2; lease <= 4; lease++) {
+        assert_int_equal(lock(follower, COMMAND_OP_UNLOCK, lease - 1, 0), 0);
+        struct inbox_item *item;
+        WAIT_UNTIL((item = inbox_take(leader->reply)) != NULL);
+        assert_ptr_equal(item, by_lease[lease]);
+        assert_int_equal(by_lease[lease]->status, 0);
+        replica_operation_free(by_lease[lease]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(who_waits_at_a_follower_gets_the_lock),
+        TEST(who_has_waited_before_gets_its_place_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

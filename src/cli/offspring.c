@@ -1,0 +1,67 @@
+/* See offspring.h. */
+#include "cli/offspring.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Numbers that are used again during the search could form a circle. */
+#define GENERATIONS_MAX 4096
+
+/* 0: the process is gone. */
+static pid_t parent_of(pid_t pid)
+{
+    char path[32], text[256] = "";
+    snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return 0;
+    }
+    const ssize_t n = read(fd, text, sizeof(text) - 1);
+    close(fd);
+    /* "PID (NAME) STATE PARENT …", and NAME may have any byte. */
+    const char *name_end = n > 0 ? strrchr(text, ')') : NULL;
+    return name_end != NULL && strlen(name_end) > 4 ? atoi(name_end + 4) : 0;
+}
+
+static bool descends(pid_t pid, pid_t ancestor)
+{
+    for (int i = 0; i < GENERATIONS_MAX && pid > 0; i++) {
+        pid = parent_of(pid);
+        if (pid == ancestor) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In the /proc of another PID namespace the numbers mean other processes. */
+static bool proc_is_ours(void)
+{
+    char self[16] = "";
+    return readlink("/proc/self", self, sizeof(self) - 1) > 0 && atoi(self) == getpid();
+}
+
+size_t offspring_signal(int number, pid_t spared_group)
+{
+    DIR *folder = proc_is_ours() ? opendir("/proc") : NULL;
+    if (folder == NULL) {
+        return 0;
+    }
+    const pid_t self = getpid();
+    size_t n = 0;
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        const pid_t pid = atoi(entry->d_name);
+        if (descends(pid, self) && (spared_group == 0 || getpgid(pid) != spared_group)) {
+            kill(pid, number);
+            n++;
+        }
+    }
+    closedir(folder);
+    return n;
+}
