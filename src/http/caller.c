@@ -87,13 +87,16 @@ bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
 static void certificate_identify(const struct grants *grants, const struct tls_names *names,
                                  struct client_identity *identity)
 {
-    size_t chosen = 0;
-    for (size_t i = names->n; i > 0 && names->n > 1 && !names->is_node; i--) {
-        chosen = grants_user(grants, names->names[i - 1]) != NULL ? i - 1 : chosen;
+    const char *chosen = names->names[0];
+    for (size_t i = 0; i < names->n && names->n > 1 && !names->is_node; i++) {
+        if (grants_user(grants, names->names[i]) != NULL) {
+            chosen = names->names[i];
+            break;
+        }
     }
     _Static_assert(sizeof(identity->name) == TLS_NAME_BYTES, "every name fits");
     identity->kind = names->is_node ? IDENTITY_NODE : IDENTITY_CERTIFICATE;
-    memcpy(identity->name, names->names[chosen], sizeof(identity->name));
+    memcpy(identity->name, chosen, strlen(chosen) + 1);
 }
 
 void caller_identify(struct connection *connection, h2o_iovec_t token, struct caller *ret_caller)
@@ -114,7 +117,7 @@ void caller_identify(struct connection *connection, h2o_iovec_t token, struct ca
         if (identity->kind != IDENTITY_WRONG) {
             caller_remember(connection, token, identity, until_ms);
         }
-    } else if (connection->certificate != NULL && connection->certificate->n > 0) {
+    } else if (connection->certificate != NULL) {
         certificate_identify(grants, connection->certificate, identity);
     }
 }
@@ -185,4 +188,15 @@ bool caller_may(h2o_req_t *req, struct loop *loop, unsigned rights, struct scope
         caller_refuse(req, loop, verdict, rights);
     }
     return verdict == VERDICT_ALLOWED;
+}
+
+bool caller_may_join(h2o_req_t *req, struct loop *loop, const char *name)
+{
+    const struct scope node = {.shape = SCOPE_NODE, .from = name, .from_len = strlen(name)};
+    struct caller named = *caller_of(req);
+    if (named.identity.kind == IDENTITY_NODE &&
+        tls_names_have_node(connection_of(req)->certificate, name)) {
+        memcpy(named.identity.name, name, node.from_len + 1);
+    }
+    return caller_has(loop, &named, RIGHT_JOIN, node) || caller_may(req, loop, RIGHT_JOIN, node);
 }

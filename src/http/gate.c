@@ -120,11 +120,6 @@ static size_t path_length(const h2o_req_t *req)
     return req->query_at == SIZE_MAX ? req->path.len : req->query_at;
 }
 
-static struct connection *connection_of(const h2o_req_t *req)
-{
-    return req->conn->callbacks->get_socket(req->conn)->on_close.data;
-}
-
 static void route(h2o_req_t *req, struct loop *loop, const struct route_right *row)
 {
     if (gate_is_shut(loop, row)) {

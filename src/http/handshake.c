@@ -132,15 +132,7 @@ static void handshake_finish(struct connection *connection)
 {
     struct tls_socket *tls = connection->handshake->tls;
     SSL *ssl = tls_socket_ssl(tls);
-    struct tls_names names;
-    if (tls_names_of(connection->loop->server->options.tls, ssl, &names)) {
-        connection->certificate = malloc(sizeof(names));
-        if (connection->certificate == NULL) {
-            connection_close(connection);
-            return;
-        }
-        *connection->certificate = names;
-    }
+    connection->certificate = tls_names_of(connection->loop->server->options.tls, ssl);
     metrics_add(SSL_session_reused(ssl) ? METRIC_HANDSHAKES_RESUMED : METRIC_HANDSHAKES_OK, 1);
     handshake_free(connection);
     connection->tls = tls;

@@ -296,7 +296,7 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
 static int certificate_check(struct tls *tls, const char *name, char *error_text,
                              size_t error_text_size)
 {
-    if (tls_mode(tls, TLS_PEERS) == TLS_OFF || tls_is_node(tls, name)) {
+    if (tls_mode(tls, TLS_PEERS) == TLS_OFF || tls_claim_node(tls, name)) {
         return 0;
     }
     const struct tls_side_options *peers = tls_side_options(tls, TLS_PEERS);

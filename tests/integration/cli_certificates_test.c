@@ -136,6 +136,7 @@ static void only_renew_replaces_files_and_never_the_authority(void **state)
     MAKE(0, "10.0.0.1", "node", "n1", "10.0.0.1");
     MAKE(1, "--renew", "node", "n1");
     MAKE(1, "belongs to a node", "client", "n1", "--renew");
+    MAKE(1, "name each HOST", "node", "n2", "--renew");
     assert_int_equal(chmod("certificates/n1.key", 0640), 0);
     assert_int_equal(link("certificates/n1.key", "opened.key"), 0);
     MAKE(0, "reads them again", "node", "n1", "--renew");

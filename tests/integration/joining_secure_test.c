@@ -135,6 +135,14 @@ static void a_certificate_lets_a_node_join_a_cluster_with_users(void **state)
     flag_set(late, 0, "tls-authority", other.certificate);
     flag_set(late, 0, "peer-authority", ca.certificate);
     refusal_expect(late, 0, "this host is not among those of the server's certificate");
+
+    /* Its certificate names other nodes first. */
+    char names[512] = "IP:127.0.0.1";
+    for (int i = 12; i > 0; i--) {
+        sprintf(names + strlen(names), ",DNS:n%d.node.tierkv", i);
+    }
+    certificates_make(folder, (struct certificate_options){
+                                  .kind = CERTIFICATE_NODE, .name = "n1", .alternatives = names});
     flag_set(late, 0, "join", founder);
     cluster_node_run(late, 0);
     cluster_stop(late);

@@ -165,17 +165,23 @@ struct certificate_files certificates_client(const char *folder, const char *nam
 
 void certificates_revoke(const char *folder, const char *authority, const char *file)
 {
+    certificates_revoke_at(folder, authority, file, -HOUR_S, YEAR_S);
+}
+
+void certificates_revoke_at(const char *folder, const char *authority, const char *file,
+                            long from_s, long until_s)
+{
     const struct signer signer = signer_read(folder, authority),
                         revoked = signer_read(folder, file);
     X509_CRL *list = X509_CRL_new();
     X509_REVOKED *entry = X509_REVOKED_new();
-    ASN1_TIME *time = X509_gmtime_adj(NULL, -HOUR_S);
+    ASN1_TIME *time = X509_gmtime_adj(NULL, from_s);
     X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(revoked.certificate));
     X509_REVOKED_set_revocationDate(entry, time);
     X509_CRL_set_version(list, X509_CRL_VERSION_2);
     X509_CRL_set_issuer_name(list, X509_get_subject_name(signer.certificate));
     X509_CRL_set1_lastUpdate(list, time);
-    X509_CRL_set1_nextUpdate(list, X509_gmtime_adj(time, YEAR_S));
+    X509_CRL_set1_nextUpdate(list, X509_gmtime_adj(time, until_s));
     X509_CRL_add0_revoked(list, entry);
     assert_true(X509_CRL_sign(list, signer.key, digest_for(signer.key)) > 0);
 

@@ -38,5 +38,8 @@ struct certificate_files certificates_files(const char *folder, const char *file
 
 /* Appends a list to AUTHORITY.pem that revokes the certificate in FILE.pem. */
 void certificates_revoke(const char *folder, const char *authority, const char *file);
+/* The same with the list's dates, in seconds from now. */
+void certificates_revoke_at(const char *folder, const char *authority, const char *file,
+                            long from_s, long until_s);
 
 #endif

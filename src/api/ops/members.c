@@ -205,20 +205,13 @@ static bool join_read(h2o_req_t *req, struct loop *loop, struct replica_join *re
     return false;
 }
 
-/* A node's certificate holds only for its own name. */
-static bool join_is_permitted(h2o_req_t *req, struct loop *loop, const char *name)
-{
-    return caller_may(req, loop, RIGHT_JOIN,
-                      (struct scope){.shape = SCOPE_NODE, .from = name, .from_len = strlen(name)});
-}
-
 static void join_take(h2o_req_t *req, struct loop *loop, bool observer)
 {
     struct replica_change change = {0};
     struct uri_query query;
 
     if (query_read(req, loop, &query) && join_read(req, loop, &change.join) &&
-        join_is_permitted(req, loop, change.join.name)) {
+        caller_may_join(req, loop, change.join.name)) {
         change.join.observer = observer;
         change_submit(req, loop, REPLICA_JOIN, &change, joined);
     }

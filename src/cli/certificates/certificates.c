@@ -277,6 +277,12 @@ static int holder_make(struct job *job, char **hosts, int n)
     code = code == CLI_OK ? pair_paths_make(job->cli->folder, job->file_name, &job->paths) : code;
     code = code == CLI_OK ? authority_read(job) : code;
     code = code == CLI_OK ? former_read(job) : code;
+    if (code == CLI_OK && job->cli->renew && job->order.kind == ISSUE_NODE && n == 0 &&
+        job->former.certificate == NULL) {
+        fprintf(stderr, "tierkv: there is no %s whose hosts --renew could keep: name each HOST\n",
+                job->paths.certificate);
+        code = CLI_NO;
+    }
     code = code == CLI_OK && job->order.kind == ISSUE_NODE ? hosts_collect(job, hosts, n) : code;
     return code == CLI_OK ? job_finish(job, &job->authority) : code;
 }

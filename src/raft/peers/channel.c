@@ -237,11 +237,11 @@ int channel_handshake(struct channel *channel)
     return result == 1 ? 1 : error_translate(channel, result);
 }
 
-bool channel_names(struct channel *channel, struct tls_names *ret_names)
+struct tls_names *channel_names(struct channel *channel)
 {
-    const bool is_known = tls_names_of(channel->tls, channel->ssl, ret_names);
+    struct tls_names *names = tls_names_of(channel->tls, channel->ssl);
     ERR_clear_error();
-    return is_known;
+    return names;
 }
 
 ssize_t channel_read(struct channel *channel, void *ret_bytes, size_t n)

@@ -27,8 +27,8 @@ void channel_free(struct channel *channel);
 void channel_feed(struct channel *channel, const void *bytes, size_t n);
 /* 1: the handshake is complete. 0: it needs more bytes. -1: it has failed. */
 int channel_handshake(struct channel *channel);
-/* Whom the other side has proved to be, after the handshake. False: nobody. */
-bool channel_names(struct channel *channel, struct tls_names *ret_names);
+/* Whom the other side has proved to be, after the handshake. The caller frees it. NULL: nobody. */
+struct tls_names *channel_names(struct channel *channel);
 /* Decrypts at most n bytes, and returns their number. 0: it needs more bytes. -1: a failure, or the end. */
 ssize_t channel_read(struct channel *channel, void *ret_bytes, size_t n);
 

@@ -6,6 +6,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* What one side says of the other's certificate. These numbers are on the wire. */
@@ -46,7 +47,7 @@ static enum greeting_result refuse_as_channel(struct greeting *greeting)
 static bool may_be_node(const struct tls_names *names, uint64_t raft_id)
 {
     _Static_assert(TLS_NAME_BYTES <= GRANTS_NAME_BYTES_MAX + 1, "an identity has room for a name");
-    for (size_t i = 0; names->is_node && i < names->n; i++) {
+    for (size_t i = 0; i < names->n; i++) {
         const char *name = names->names[i];
         if (identity_raft_id(name) == raft_id) {
             const struct scope node = {.shape = SCOPE_NODE, .from = name, .from_len = strlen(name)};
@@ -63,13 +64,13 @@ static enum greeting_result judge(struct greeting *greeting, uint64_t raft_id, c
                                   size_t more_bytes)
 {
     struct channel *channel = greeting->channel;
-    struct tls_names names;
-    if (!channel_names(channel, &names)) {
-        names = (struct tls_names){0};
-    }
-    const unsigned char answer = may_be_node(&names, raft_id) ? ANSWER_WELCOME
-                                 : names.is_node              ? ANSWER_OTHER_NODE
-                                                              : ANSWER_NO_NODE;
+    struct tls_names *names = channel_names(channel);
+    const unsigned char answer = names == NULL || !names->is_node ? ANSWER_NO_NODE
+                                 : may_be_node(names, raft_id)    ? ANSWER_WELCOME
+                                                                  : ANSWER_OTHER_NODE;
+    char first[TLS_NAME_BYTES];
+    snprintf(first, sizeof(first), "%s", names != NULL ? names->names[0] : "");
+    free(names);
     if (channel_write(channel, &answer, 1) != 0 ||
         channel_write(channel, more, answer == ANSWER_WELCOME ? more_bytes : 0) != 0 ||
         channel_flush(channel) != 0) {
@@ -80,7 +81,7 @@ static enum greeting_result judge(struct greeting *greeting, uint64_t raft_id, c
         return refuse(greeting,
                       "its certificate is not a node's: it lacks a DNS name NAME" TLS_NODE_SUFFIX);
     case ANSWER_OTHER_NODE:
-        return refuse(greeting, "its certificate is another node's: it names %s", names.names[0]);
+        return refuse(greeting, "its certificate is another node's: it names %s", first);
     default:
         return GREETING_DONE;
     }
@@ -94,9 +95,10 @@ static enum greeting_result handshake_end(struct greeting *greeting)
         return judge(greeting, greeting->preamble.destination, bytes, sizeof(bytes));
     }
     /* Nothing is read from a stranger. No node has the id 0. */
-    struct tls_names names;
-    return channel_names(greeting->channel, &names) && names.is_node ? GREETING_DONE
-                                                                     : judge(greeting, 0, NULL, 0);
+    struct tls_names *names = channel_names(greeting->channel);
+    const bool is_node = names != NULL && names->is_node;
+    free(names);
+    return is_node ? GREETING_DONE : judge(greeting, 0, NULL, 0);
 }
 
 /* ---- What the other side says ---- */

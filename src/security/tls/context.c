@@ -11,13 +11,15 @@
 #define CIPHERS_1_3           "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 #define CHAIN_BYTES_MAX       32768
 #define CHAIN_DEPTH_MAX       8
-#define SECURITY_LEVEL        2 /* 112 bits: RSA from 2,048 bits on, and no SHA-1 */
+#define SECURITY_LEVEL        2     /* 112 bits: RSA from 2,048 bits on, and no SHA-1 */
+#define TRIAL_BYTES           65536 /* Of each direction */
+#define TRIAL_ROUNDS_MAX      16
 #define NAMED_AUTHORITIES_MAX 32
 
 /* Lives as long as its context. */
 struct trust {
     enum tls_use use;
-    X509_STORE *stores[TLS_SIDES]; /* Either may be NULL */
+    struct verifier verifiers[TLS_SIDES];
 };
 
 /* What a session remembers of the check. Only this process can read or make its tickets. */
@@ -36,18 +38,16 @@ enum tls_side context_side(enum tls_use use)
 static int verify_by(const struct trust *trust, enum tls_side side, X509_STORE_CTX *check,
                      struct proof *proof)
 {
-    if (trust->stores[side] == NULL) {
-        return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
-    }
-    return material_verify(trust->stores[side], X509_STORE_CTX_get0_cert(check),
-                           X509_STORE_CTX_get0_untrusted(check), X509_STORE_CTX_get0_param(check),
-                           &proof->until_s);
+    return verifier_check(&trust->verifiers[side], X509_STORE_CTX_get0_cert(check),
+                          X509_STORE_CTX_get0_untrusted(check), X509_STORE_CTX_get0_param(check),
+                          &proof->until_s);
 }
 
 static int proof_make(const struct trust *trust, X509_STORE_CTX *check, struct proof *proof)
 {
-    struct tls_names names;
-    const bool names_node = names_read(X509_STORE_CTX_get0_cert(check), true, &names);
+    struct tls_names *names = names_read(X509_STORE_CTX_get0_cert(check), true);
+    const bool names_node = names != NULL;
+    free(names);
     const bool is_for_peers = context_side(trust->use) == TLS_PEERS;
     if (names_node || is_for_peers) {
         const int result = verify_by(trust, TLS_PEERS, check, proof);
@@ -104,15 +104,14 @@ static SSL_TICKET_RETURN on_ticket(SSL *connection, SSL_SESSION *session,
     return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-bool context_names_of(SSL *connection, struct tls_names *ret_names)
+struct tls_names *context_names_of(SSL *connection)
 {
     const X509 *certificate = SSL_get0_peer_certificate(connection);
     struct proof proof;
-    ret_names->is_node = false;
-    ret_names->n = 0;
     return certificate != NULL && proof_of(SSL_get_session(connection), &proof) &&
-           proof.kind != PROVED_NOBODY &&
-           names_read(certificate, proof.kind == PROVED_NODE, ret_names);
+                   proof.kind != PROVED_NOBODY
+               ? names_read(certificate, proof.kind == PROVED_NODE)
+               : NULL;
 }
 
 static int trust_index;
@@ -123,8 +122,8 @@ static void trust_free(void *context, void *data, CRYPTO_EX_DATA *all, int index
     (void)context, (void)all, (void)index, (void)number, (void)pointer;
     struct trust *trust = data;
     if (trust != NULL) {
-        X509_STORE_free(trust->stores[TLS_CLIENTS]);
-        X509_STORE_free(trust->stores[TLS_PEERS]);
+        verifier_close(&trust->verifiers[TLS_CLIENTS]);
+        verifier_close(&trust->verifiers[TLS_PEERS]);
         free(trust);
     }
 }
@@ -144,11 +143,10 @@ static bool trust_set(SSL_CTX *context, const struct material *material, enum tl
     trust->use = use;
     int mode = SSL_VERIFY_NONE;
     for (enum tls_side side = 0; side < TLS_SIDES; side++) {
-        X509_STORE *store = material->sides[side].store;
-        if (store != NULL && X509_STORE_up_ref(store) == 1) {
-            trust->stores[side] = store;
-            mode = SSL_VERIFY_PEER;
+        if (!verifier_copy(&material->sides[side].verifier, &trust->verifiers[side])) {
+            return false;
         }
+        mode = trust->verifiers[side].store != NULL ? SSL_VERIFY_PEER : mode;
     }
     if (context_side(use) == TLS_PEERS) {
         mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
@@ -267,4 +265,47 @@ SSL_CTX *context_new(const struct material *material, enum tls_use use, const ch
                     reason != NULL ? reason : "out of memory");
     SSL_CTX_free(context);
     return NULL;
+}
+
+/* ---- A trial ---- */
+
+/* NULL, or why the handshake has failed. */
+static const char *hands_shake(SSL *client, SSL *server)
+{
+    for (int i = 0; i < TRIAL_ROUNDS_MAX && ERR_peek_error() == 0; i++) {
+        const bool connected = SSL_connect(client) == 1;
+        if (ERR_peek_error() == 0 && SSL_accept(server) == 1 && connected) {
+            return NULL;
+        }
+    }
+    const long result = SSL_get_verify_result(client) != X509_V_OK ? SSL_get_verify_result(client)
+                                                                   : SSL_get_verify_result(server);
+    const char *reason = ERR_reason_error_string(ERR_peek_error());
+    return SSL_get_verify_mode(client) != SSL_VERIFY_NONE && result != X509_V_OK
+               ? X509_verify_cert_error_string(result)
+           : reason != NULL ? reason
+                            : "it does not end";
+}
+
+int context_try(SSL_CTX *calling, SSL_CTX *serving, const char *path, struct tls_problem *problem)
+{
+    SSL_CTX *plain = calling == NULL ? SSL_CTX_new(TLS_client_method()) : NULL;
+    SSL *client = SSL_new(calling != NULL ? calling : plain), *server = SSL_new(serving);
+    BIO *near, *far;
+    const char *cause = "out of memory";
+    if (client != NULL && server != NULL &&
+        (calling == NULL || SSL_set_min_proto_version(client, TLS1_3_VERSION) == 1) &&
+        BIO_new_bio_pair(&near, TRIAL_BYTES, &far, TRIAL_BYTES) == 1) {
+        SSL_set_bio(client, near, near);
+        SSL_set_bio(server, far, far);
+        ERR_clear_error();
+        cause = hands_shake(client, server);
+    }
+    SSL_free(client);
+    SSL_free(server);
+    SSL_CTX_free(plain);
+    ERR_clear_error();
+    return cause == NULL ? 0
+                         : tls_problem_set(problem, path, "a handshake with %s would fail: %s",
+                                           calling != NULL ? "peers" : "clients", cause);
 }

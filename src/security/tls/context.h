@@ -14,6 +14,8 @@ enum tls_side context_side(enum tls_use use);
 SSL_CTX *context_new(const struct material *material, enum tls_use use, const char *path,
                      struct tls_problem *problem);
 /* See tls_names_of(). */
-bool context_names_of(SSL *connection, struct tls_names *ret_names);
+struct tls_names *context_names_of(SSL *connection);
+/* Lets two contexts shake hands in memory. `calling` may be NULL: a client that checks nothing. Returns 0 or -1. */
+int context_try(SSL_CTX *calling, SSL_CTX *serving, const char *path, struct tls_problem *problem);
 
 #endif

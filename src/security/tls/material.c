@@ -4,57 +4,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "security/tls/expiry.h"
-#include "security/tls/names.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
 /* ---- Authorities ---- */
-
-/* An authority needs no revocation list. An outdated list still holds, and locks nobody else out. */
-static int verify_forgive(int ok, X509_STORE_CTX *check)
-{
-    const int error = X509_STORE_CTX_get_error(check);
-    return ok || error == X509_V_ERR_UNABLE_TO_GET_CRL || error == X509_V_ERR_CRL_HAS_EXPIRED ||
-           error == X509_V_ERR_CRL_NOT_YET_VALID;
-}
-
-int material_verify(X509_STORE *store, X509 *certificate, STACK_OF(X509) * others,
-                    const X509_VERIFY_PARAM *demands, int64_t *ret_until_s)
-{
-    X509_STORE_CTX *check = X509_STORE_CTX_new();
-    int result = X509_V_ERR_OUT_OF_MEM;
-    ERR_set_mark();
-    if (check != NULL && X509_STORE_CTX_init(check, store, certificate, others) == 1 &&
-        X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(check), demands) == 1) {
-        if (X509_verify_cert(check) == 1) {
-            *ret_until_s = expiry_first_s(X509_STORE_CTX_get0_chain(check));
-            result = X509_V_OK;
-        } else {
-            const int error = X509_STORE_CTX_get_error(check);
-            result = error != X509_V_OK ? error : X509_V_ERR_UNSPECIFIED;
-        }
-    }
-    ERR_pop_to_mark();
-    X509_STORE_CTX_free(check);
-    return result;
-}
-
-/* Each certificate of the file is trusted, also an intermediate one without its root. */
-static bool store_fill(X509_STORE *store, const struct pem_certificates *file)
-{
-    unsigned long flags = X509_V_FLAG_PARTIAL_CHAIN;
-    bool ok = true;
-    for (int i = 0; ok && i < sk_X509_num(file->certificates); i++) {
-        ok = X509_STORE_add_cert(store, sk_X509_value(file->certificates, i)) == 1;
-    }
-    for (int i = 0; ok && i < sk_X509_CRL_num(file->revocations); i++) {
-        ok = X509_STORE_add_crl(store, sk_X509_CRL_value(file->revocations, i)) == 1;
-        flags |= X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL;
-    }
-    X509_STORE_set_verify_cb(store, verify_forgive);
-    return ok && X509_STORE_set_flags(store, flags) == 1;
-}
 
 static int authorities_read(const char *path, struct side_material *side, int64_t now_s,
                             struct tls_problem *problem)
@@ -62,8 +16,7 @@ static int authorities_read(const char *path, struct side_material *side, int64_
     if (pem_certificates_read(path, &side->authorities, problem) != 0) {
         return -1;
     }
-    side->store = X509_STORE_new();
-    if (side->store == NULL || !store_fill(side->store, &side->authorities)) {
+    if (!verifier_open(&side->authorities, &side->verifier)) {
         return tls_problem_set(problem, path, "out of memory");
     }
     for (int i = 0; i < sk_X509_num(side->authorities.certificates); i++) {
@@ -112,43 +65,93 @@ static int purpose_check(const char *path, X509 *certificate, enum tls_side side
     return 0;
 }
 
+/* Returns X509_V_OK or the cause. `role` is "ssl_server" or "ssl_client". */
+static int chain_verify(const struct verifier *verifier, const struct side_material *side,
+                        const char *role)
+{
+    int64_t until_s;
+    return verifier_check(verifier, certificate_of(side), side->chain.certificates,
+                          X509_VERIFY_PARAM_lookup(role), &until_s);
+}
+
 /* The peers are expected to have the same authorities, and would refuse this node. */
 static int signature_check(const struct tls_side_options *options, const struct side_material *side,
                            struct tls_problem *problem)
 {
-    int64_t until_s;
-    const int result = material_verify(side->store, certificate_of(side), side->chain.certificates,
-                                       X509_VERIFY_PARAM_lookup("default"), &until_s);
-    /* The other revocations of the same list must hold here, too. The peers refuse this node. */
-    if (result == X509_V_OK || result == X509_V_ERR_CERT_REVOKED) {
-        return 0;
-    }
-    return tls_problem_set(problem, options->certificate,
-                           "no authority in %s vouches for the certificate: %s", options->authority,
-                           X509_verify_cert_error_string(result));
-}
-
-static int same_node_check(const char *path, const X509 *certificate, const X509 *previous,
-                           struct tls_problem *problem)
-{
-    struct tls_names before, now;
-    if (previous == NULL || !names_read(previous, true, &before)) {
-        return 0;
-    }
-    names_read(certificate, true, &now);
-    for (size_t i = 0; i < before.n; i++) {
-        if (names_contain(&now, before.names[i])) {
-            return 0;
+    static const char *const roles[][2] = {{"ssl_server", "serverAuth"},
+                                           {"ssl_client", "clientAuth"}};
+    for (size_t i = 0; i < 2; i++) {
+        const int result = chain_verify(&side->verifier, side, roles[i][0]);
+        if (result == X509_V_ERR_INVALID_PURPOSE) {
+            return tls_problem_set(problem, options->certificate,
+                                   "an authority of its chain lacks the usage %s", roles[i][1]);
+        }
+        /* A list that revokes the certificate in use must not hold up its other revocations. */
+        if (result != X509_V_OK && (result != X509_V_ERR_CERT_REVOKED || side->is_new)) {
+            return tls_problem_set(problem, options->certificate,
+                                   "no authority in %s vouches for the certificate: %s",
+                                   options->authority, X509_verify_cert_error_string(result));
         }
     }
-    return tls_problem_set(problem, path, "the certificate lacks the DNS name %s" TLS_NODE_SUFFIX,
-                           before.names[0]);
+    return 0;
 }
 
+static bool is_vouched_for(const struct material *material, const struct side_material *side)
+{
+    return certificate_of(side) != NULL &&
+           (chain_verify(&material->sides[TLS_CLIENTS].verifier, side, "ssl_server") == X509_V_OK ||
+            chain_verify(&material->sides[TLS_PEERS].verifier, side, "ssl_server") == X509_V_OK);
+}
+
+/* Clients may trust authorities that this node does not know, so that an unknown issuer is no fault. But nodes that
+ * join come to this port, too. They trust the authorities of both sides, and the system's only in place of the
+ * clients' ones. A renewal must not lock them out. */
+static int served_chain_check(const char *path, const struct material *material,
+                              const struct material *previous, struct tls_problem *problem)
+{
+    const struct side_material *side = &material->sides[TLS_CLIENTS];
+    if (is_vouched_for(material, side)) {
+        return 0;
+    }
+    struct verifier own;
+    int fault = X509_V_OK;
+    if (!verifier_open(&side->chain, &own)) {
+        fault = X509_V_ERR_OUT_OF_MEM;
+    } else if (chain_verify(&own, side, "ssl_server") == X509_V_ERR_INVALID_PURPOSE) {
+        fault = X509_V_ERR_INVALID_PURPOSE;
+    }
+    verifier_close(&own);
+    const bool needs_issuer =
+        side->verifier.store != NULL && is_vouched_for(previous, &previous->sides[TLS_CLIENTS]);
+    for (enum tls_side i = 0; i < TLS_SIDES; i++) {
+        const int result = chain_verify(&material->sides[i].verifier, side, "ssl_server");
+        if ((needs_issuer && fault == X509_V_OK) ||
+            (result != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY &&
+             result != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT &&
+             result != X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN &&
+             result != X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT)) {
+            fault = result;
+        }
+    }
+    return fault == X509_V_OK ? 0
+                              : tls_problem_set(problem, path, "clients would refuse its chain: %s",
+                                                X509_verify_cert_error_string(fault));
+}
+
+static bool chains_are_equal(const STACK_OF(X509) * a, const STACK_OF(X509) * b)
+{
+    bool equal = sk_X509_num(a) == sk_X509_num(b);
+    for (int i = 0; equal && i < sk_X509_num(a); i++) {
+        equal = X509_cmp(sk_X509_value(a, i), sk_X509_value(b, i)) == 0;
+    }
+    return equal;
+}
+
+/* As clients do it: an address never matches a DNS name. */
 static bool names_host(X509 *certificate, const char *host)
 {
-    return X509_check_ip_asc(certificate, host, 0) == 1 ||
-           X509_check_host(certificate, host, 0, 0, NULL) == 1;
+    const int as_address = X509_check_ip_asc(certificate, host, 0);
+    return as_address >= 0 ? as_address == 1 : X509_check_host(certificate, host, 0, 0, NULL) == 1;
 }
 
 /* A proxy may stand in front of the node. So only a renewal that would lock out the clients is refused. */
@@ -169,9 +172,12 @@ static int host_check(const struct tls_side_options *options, X509 *certificate,
     return 0;
 }
 
-static int own_read(const struct tls_side_options *options, enum tls_side which, X509 *previous,
-                    struct side_material *side, int64_t now_s, struct tls_problem *problem)
+/* `former` is the side in use, or has only zeros. */
+static int own_read(const struct tls_side_options *options, enum tls_side which,
+                    const struct side_material *former, struct side_material *side, int64_t now_s,
+                    struct tls_problem *problem)
 {
+    X509 *previous = certificate_of(former);
     const char *path = options->certificate;
     if (pem_certificates_read(path, &side->chain, problem) != 0 ||
         pem_key_read(options->key, &side->key, problem) != 0 ||
@@ -179,19 +185,18 @@ static int own_read(const struct tls_side_options *options, enum tls_side which,
         purpose_check(path, certificate_of(side), which, problem) != 0) {
         return -1;
     }
+    side->is_new = !chains_are_equal(side->chain.certificates, former->chain.certificates);
     if (expiry_check(certificate_of(side), path, now_s, problem) != 0) {
         /* One that has expired in use must not hold up the renewal of the other files. */
-        return previous != NULL && X509_cmp(previous, certificate_of(side)) == 0 ? 0 : -1;
+        return side->is_new ? -1 : 0;
     }
     if (which == TLS_CLIENTS) {
         return host_check(options, certificate_of(side), previous, problem);
     }
-    if (side->store == NULL) {
+    if (side->verifier.store == NULL) {
         return tls_problem_set(problem, path, "TLS between peers needs an authority, too");
     }
-    return signature_check(options, side, problem) != 0
-               ? -1
-               : same_node_check(path, certificate_of(side), previous, problem);
+    return signature_check(options, side, problem);
 }
 
 int material_read(const struct tls_side_options options[static TLS_SIDES],
@@ -209,12 +214,14 @@ int material_read(const struct tls_side_options options[static TLS_SIDES],
             return -1;
         }
         if (options[i].mode != TLS_OFF &&
-            own_read(&options[i], i, previous != NULL ? certificate_of(&previous->sides[i]) : NULL,
-                     side, now_s, problem) != 0) {
+            own_read(&options[i], i, &previous->sides[i], side, now_s, problem) != 0) {
             return -1;
         }
     }
-    return 0;
+    return ret_material->sides[TLS_CLIENTS].is_new
+               ? served_chain_check(options[TLS_CLIENTS].certificate, ret_material, previous,
+                                    problem)
+               : 0;
 }
 
 void material_free(struct material *material)
@@ -224,7 +231,7 @@ void material_free(struct material *material)
         pem_certificates_free(&side->chain);
         pem_certificates_free(&side->authorities);
         EVP_PKEY_free(side->key);
-        X509_STORE_free(side->store);
+        verifier_close(&side->verifier);
     }
     *material = (struct material){0};
 }

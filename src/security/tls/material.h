@@ -5,29 +5,24 @@
 
 #include "security/tls/pem.h"
 #include "security/tls/tls.h"
-
-#include <stdint.h>
+#include "security/tls/verifier.h"
 
 struct side_material {
     struct pem_certificates chain; /* This node's certificate first. NULLs if the side is off */
     EVP_PKEY *key;
     struct pem_certificates authorities; /* NULLs if there are none */
-    X509_STORE *store;                   /* The same, for OpenSSL's check */
+    struct verifier verifier;            /* Of these authorities */
+    bool is_new; /* The chain differs from the one that was in use when it was read */
 };
 
 struct material {
     struct side_material sides[TLS_SIDES];
 };
 
-/* `previous` is the material in use, or NULL. Returns 0 or -1. Call material_free() also after -1. */
+/* `previous` is the material in use, or has only zeros. Returns 0 or -1. Call material_free() also after -1. */
 int material_read(const struct tls_side_options options[static TLS_SIDES],
                   const struct material *previous, struct material *ret_material,
                   struct tls_problem *problem);
 void material_free(struct material *material);
-
-/* Checks that an authority of `store` has signed the certificate, with the help of `others`. Returns
- * X509_V_OK or the cause. *ret_until_s: the Unix time at which the first certificate of the chain expires. */
-int material_verify(X509_STORE *store, X509 *certificate, STACK_OF(X509) * others,
-                    const X509_VERIFY_PARAM *demands, int64_t *ret_until_s);
 
 #endif

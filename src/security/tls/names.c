@@ -2,35 +2,43 @@
 #include "security/tls/names.h"
 
 #include <openssl/x509v3.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-static void name_add(struct tls_names *names, const unsigned char *name, int n)
+/* The names are gone through twice: to measure them, and to copy them. */
+struct collection {
+    bool is_node;
+    size_t n, bytes;
+    struct tls_names *names; /* NULL while they are measured */
+    char *texts;
+};
+
+static void name_add(struct collection *names, const unsigned char *name, int n)
 {
-    if (n > 0 && n < TLS_NAME_BYTES && names->n < TLS_NAMES_MAX &&
-        memchr(name, '\0', (size_t)n) == NULL) {
-        memcpy(names->names[names->n], name, (size_t)n);
-        names->names[names->n++][n] = '\0';
+    if (n <= 0 || n >= TLS_NAME_BYTES || memchr(name, '\0', (size_t)n) != NULL) {
+        return;
     }
+    if (names->names != NULL) {
+        names->names->names[names->n] = memcpy(names->texts + names->bytes, name, (size_t)n);
+    }
+    names->n++;
+    names->bytes += (size_t)n + 1;
 }
 
-/* Of several, the last one is the most specific. */
-static void common_name_add(struct tls_names *names, const X509_NAME *subject)
+/* Of several, the last one is the most specific. Returns its length. Call OPENSSL_free() on *ret_text. */
+static int common_name_read(const X509_NAME *subject, unsigned char **ret_text)
 {
     int last = -1;
     for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) {
         last = at;
     }
-    if (last >= 0) {
-        unsigned char *text = NULL;
-        const int n = ASN1_STRING_to_UTF8(
-            &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last)));
-        name_add(names, text, n);
-        OPENSSL_free(text);
-    }
+    return last >= 0 ? ASN1_STRING_to_UTF8(
+                           ret_text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last)))
+                     : 0;
 }
 
-static void alternative_add(struct tls_names *names, const GENERAL_NAME *name)
+static void alternative_add(struct collection *names, const GENERAL_NAME *name)
 {
     if (name->type != GEN_DNS &&
         (names->is_node || (name->type != GEN_URI && name->type != GEN_EMAIL))) {
@@ -46,24 +54,41 @@ static void alternative_add(struct tls_names *names, const GENERAL_NAME *name)
     }
 }
 
-bool names_read(const X509 *certificate, bool as_node, struct tls_names *ret_names)
+static void names_collect(struct collection *names, const unsigned char *common, int common_len,
+                          const GENERAL_NAMES *alternatives)
 {
-    ret_names->is_node = as_node;
-    ret_names->n = 0;
-    if (!as_node) {
-        common_name_add(ret_names, X509_get_subject_name(certificate));
-    }
-    GENERAL_NAMES *alternatives = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    name_add(names, common, common_len);
     for (int i = 0; i < sk_GENERAL_NAME_num(alternatives); i++) {
-        alternative_add(ret_names, sk_GENERAL_NAME_value(alternatives, i));
+        alternative_add(names, sk_GENERAL_NAME_value(alternatives, i));
     }
-    GENERAL_NAMES_free(alternatives);
-    return ret_names->n > 0;
 }
 
-bool names_contain(const struct tls_names *names, const char *name)
+struct tls_names *names_read(const X509 *certificate, bool as_node)
 {
-    for (size_t i = 0; i < names->n; i++) {
+    unsigned char *common = NULL;
+    const int common_len =
+        as_node ? 0 : common_name_read(X509_get_subject_name(certificate), &common);
+    GENERAL_NAMES *alternatives = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    struct collection size = {.is_node = as_node};
+    names_collect(&size, common, common_len, alternatives);
+    struct tls_names *names =
+        size.n > 0 ? calloc(1, sizeof(*names) + size.n * sizeof(names->names[0]) + size.bytes)
+                   : NULL;
+    if (names != NULL) {
+        names->is_node = as_node;
+        names->n = size.n;
+        struct collection copy = {
+            .is_node = as_node, .names = names, .texts = (char *)&names->names[size.n]};
+        names_collect(&copy, common, common_len, alternatives);
+    }
+    GENERAL_NAMES_free(alternatives);
+    OPENSSL_free(common);
+    return names;
+}
+
+bool tls_names_have_node(const struct tls_names *names, const char *name)
+{
+    for (size_t i = 0; names != NULL && names->is_node && i < names->n; i++) {
         if (strcmp(names->names[i], name) == 0) {
             return true;
         }

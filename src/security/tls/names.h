@@ -6,8 +6,8 @@
 
 #include <openssl/x509.h>
 
-/* Fills `ret_names` as tls.h says for a node, or for a client. Returns whether there is a name. */
-bool names_read(const X509 *certificate, bool as_node, struct tls_names *ret_names);
-bool names_contain(const struct tls_names *names, const char *name);
+/* The names that tls.h describes for a node, or for a client. The caller frees them. NULL: there is no name, or no
+ * memory. */
+struct tls_names *names_read(const X509 *certificate, bool as_node);
 
 #endif

@@ -38,6 +38,7 @@ struct tls {
     SSL_CTX *contexts[TLS_USES];
     pthread_cond_t wake;
     bool stopping;
+    char node[TLS_NAME_BYTES]; /* This node's name; empty until it is claimed */
 
     /* The thread's own */
     struct stamp seen, tried;
@@ -63,6 +64,41 @@ static void stamp_take(const struct tls *tls, struct stamp *ret_stamp)
     }
 }
 
+static struct tls_names *node_names_read(const struct material *material)
+{
+    const X509 *certificate = sk_X509_value(material->sides[TLS_PEERS].chain.certificates, 0);
+    return certificate != NULL ? names_read(certificate, true) : NULL;
+}
+
+static int node_check(struct tls *tls, const struct material *material, struct tls_problem *problem)
+{
+    struct tls_names *names = node_names_read(material);
+    pthread_mutex_lock(&tls->mutex);
+    const int result =
+        *tls->node == '\0' || tls_names_have_node(names, tls->node)
+            ? 0
+            : tls_problem_set(problem, tls->sides[TLS_PEERS].certificate,
+                              "the certificate lacks the DNS name %s" TLS_NODE_SUFFIX, tls->node);
+    pthread_mutex_unlock(&tls->mutex);
+    free(names);
+    return result;
+}
+
+/* Only a handshake shows all that OpenSSL demands of keys, signatures and the size of a chain. */
+static int contexts_try(const struct tls *tls, const struct material *material,
+                        SSL_CTX *const contexts[static TLS_USES], struct tls_problem *problem)
+{
+    if (material->sides[TLS_PEERS].is_new &&
+        context_try(contexts[TLS_CALL_PEERS], contexts[TLS_SERVE_PEERS],
+                    tls->sides[TLS_PEERS].certificate, problem) != 0) {
+        return -1;
+    }
+    return material->sides[TLS_CLIENTS].is_new
+               ? context_try(NULL, contexts[TLS_SERVE_CLIENTS], tls->sides[TLS_CLIENTS].certificate,
+                             problem)
+               : 0;
+}
+
 /* Puts contexts of this material in use, all or none. */
 static int contexts_renew(struct tls *tls, const struct material *material,
                           struct tls_problem *problem)
@@ -76,6 +112,7 @@ static int contexts_renew(struct tls *tls, const struct material *material,
             ok = contexts[use] != NULL;
         }
     }
+    ok = ok && (material == &tls->material || contexts_try(tls, material, contexts, problem) == 0);
     pthread_mutex_lock(&tls->mutex);
     for (enum tls_use use = 0; ok && use < TLS_USES; use++) {
         SSL_CTX *former = tls->contexts[use];
@@ -93,7 +130,7 @@ static int files_load(struct tls *tls, struct tls_problem *problem)
 {
     struct material material;
     if (material_read(tls->sides, &tls->material, &material, problem) != 0 ||
-        contexts_renew(tls, &material, problem) != 0) {
+        node_check(tls, &material, problem) != 0 || contexts_renew(tls, &material, problem) != 0) {
         material_free(&material);
         return -1;
     }
@@ -300,32 +337,36 @@ const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_
     return &tls->sides[side];
 }
 
-static void own_names_read(struct tls *tls, struct tls_names *ret_names)
+bool tls_claim_node(struct tls *tls, const char *name)
 {
-    ret_names->n = 0;
-    if (tls_mode(tls, TLS_PEERS) != TLS_OFF) {
-        pthread_mutex_lock(&tls->mutex);
-        names_read(sk_X509_value(certificates_in(tls, TLS_PEERS, FILE_CERTIFICATE), 0), true,
-                   ret_names);
-        pthread_mutex_unlock(&tls->mutex);
+    if (tls == NULL) {
+        return false;
     }
-}
-
-bool tls_is_node(struct tls *tls, const char *name)
-{
-    struct tls_names names;
-    own_names_read(tls, &names);
-    return names_contain(&names, name);
+    pthread_mutex_lock(&tls->mutex);
+    struct tls_names *names = node_names_read(&tls->material);
+    const bool is_named = tls_names_have_node(names, name);
+    if (is_named) {
+        snprintf(tls->node, sizeof(tls->node), "%s", name);
+    }
+    pthread_mutex_unlock(&tls->mutex);
+    free(names);
+    return is_named;
 }
 
 bool tls_node_name(struct tls *tls, char ret_name[static TLS_NAME_BYTES])
 {
-    struct tls_names names;
-    own_names_read(tls, &names);
-    if (names.n > 0) {
-        memcpy(ret_name, names.names[0], TLS_NAME_BYTES);
+    if (tls == NULL) {
+        return false;
     }
-    return names.n > 0;
+    pthread_mutex_lock(&tls->mutex);
+    struct tls_names *names = node_names_read(&tls->material);
+    pthread_mutex_unlock(&tls->mutex);
+    if (names == NULL) {
+        return false;
+    }
+    snprintf(ret_name, TLS_NAME_BYTES, "%s", names->names[0]);
+    free(names);
+    return true;
 }
 
 SSL_CTX *tls_context(struct tls *tls, enum tls_use use)
@@ -340,9 +381,9 @@ SSL_CTX *tls_context(struct tls *tls, enum tls_use use)
     return context;
 }
 
-bool tls_names_of(struct tls *tls, SSL *connection, struct tls_names *ret_names)
+struct tls_names *tls_names_of(struct tls *tls, SSL *connection)
 {
-    return tls != NULL && context_names_of(connection, ret_names);
+    return tls != NULL ? context_names_of(connection) : NULL;
 }
 
 void tls_metrics_render(struct tls *tls, struct metrics_text *text)

@@ -14,7 +14,6 @@
 #include <stddef.h>
 
 #define TLS_NODE_SUFFIX ".node.tierkv"
-#define TLS_NAMES_MAX   8
 #define TLS_NAME_BYTES  129 /* With the NUL */
 
 struct metrics_text;
@@ -38,13 +37,13 @@ struct tls_side_options {
     const char *host; /* At which clients are sent to this node. NULL: it is not checked */
 };
 
-/* Whom a certificate names. */
+/* Whom a certificate names: at least one name. One block of malloc, with the texts. */
 struct tls_names {
     bool is_node;
     size_t n;
     /* Of a node: NAME for each NAME.node.tierkv. Else the common name, then the alternative names: DNS, URI
      * and e-mail. Names that are too long or have a NUL are left out. */
-    char names[TLS_NAMES_MAX][TLS_NAME_BYTES];
+    const char *names[];
 };
 
 /* Copies the options. *ret_tls is NULL if both sides are off. 0, or -1 with one sentence that names the
@@ -56,14 +55,17 @@ void tls_close(struct tls *tls);
 enum tls_mode tls_mode(const struct tls *tls, enum tls_side side);
 /* Valid as long as `tls`, which must not be NULL. */
 const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_side side);
-/* Whether the certificate that this node shows to its peers is that of the node with this name. */
-bool tls_is_node(struct tls *tls, const char *name);
+/* Whether the certificate that this node shows to its peers is that of the node with this name. If so, later
+ * certificates must have the name, too. */
+bool tls_claim_node(struct tls *tls, const char *name);
 /* The first node that this certificate names. False: there is none. */
 bool tls_node_name(struct tls *tls, char ret_name[static TLS_NAME_BYTES]);
 /* The present context, for a side that is not off. The caller has a reference: SSL_CTX_free(). */
 struct ssl_ctx_st *tls_context(struct tls *tls, enum tls_use use);
-/* Whom the other side has proved to be, after the handshake. False: nobody. */
-bool tls_names_of(struct tls *tls, struct ssl_st *connection, struct tls_names *ret_names);
+/* Whom the other side has proved to be, after the handshake. The caller frees it. NULL: nobody, or no memory. */
+struct tls_names *tls_names_of(struct tls *tls, struct ssl_st *connection);
+/* Whether these are a node's names, and this is one of them. `names` may be NULL. */
+bool tls_names_have_node(const struct tls_names *names, const char *name);
 /* Adds the times at which certificates and authorities expire. */
 void tls_metrics_render(struct tls *tls, struct metrics_text *text);
 

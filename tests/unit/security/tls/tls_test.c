@@ -156,15 +156,15 @@ static const char *visit(struct visit how)
     }
     strcpy(result, "refused");
     if (pair_shake(client, server)) {
-        struct tls_names names;
-        const bool named = tls_names_of(tls, server, &names);
+        struct tls_names *names = tls_names_of(tls, server);
         int n = sprintf(result, "%s%s", SSL_session_reused(server) ? "resumed " : "",
-                        !named          ? "nobody"
-                        : names.is_node ? "node"
-                                        : "client");
-        for (size_t i = 0; named && i < names.n; i++) {
-            n += sprintf(result + n, " %s", names.names[i]);
+                        names == NULL    ? "nobody"
+                        : names->is_node ? "node"
+                                         : "client");
+        for (size_t i = 0; names != NULL && i < names->n; i++) {
+            n += sprintf(result + n, " %s", names->names[i]);
         }
+        free(names);
         X509_NAME_get_text_by_NID(X509_get_subject_name(SSL_get0_peer_certificate(client)),
                                   NID_commonName, served, sizeof(served));
         if (how.session != NULL) {
@@ -203,8 +203,8 @@ static void a_certificate_counts_by_the_authority_that_signed_it(void **state)
         assert_visit("refused", .use = TLS_SERVE_PEERS, .file = "n2", .version = version);
         assert_visit("refused", .use = TLS_SERVE_PEERS, .file = NULL, .version = version);
     }
-    assert_true(tls_is_node(tls, "n1"));
-    assert_false(tls_is_node(tls, "n2"));
+    assert_true(tls_claim_node(tls, "n1"));
+    assert_false(tls_claim_node(tls, "n2"));
 
     assert_opens("n1.pem", "n1.key", "", "ca.pem");
     assert_visit("node n1", .file = "n1");
@@ -222,9 +222,10 @@ static void a_node_calls_only_servers_of_the_peers_authority(void **state)
     for (int i = 0; i < 3; i++) {
         SSL *client = SSL_new(calling), *server = SSL_new(i == 1 ? foreign : own);
         SSL_set1_host(client, i == 0 ? "n1.node.tierkv" : "n2.node.tierkv");
-        struct tls_names names;
         assert_int_equal(pair_shake(client, server), i == 0);
-        assert_int_equal(tls_names_of(tls, client, &names) && names.is_node, i == 0);
+        struct tls_names *names = tls_names_of(tls, client);
+        assert_int_equal(tls_names_have_node(names, "n1"), i == 0);
+        free(names);
         SSL_free(client), SSL_free(server);
     }
     SSL_CTX_free(foreign), SSL_CTX_free(own), SSL_CTX_free(calling);
@@ -309,7 +310,99 @@ static void a_list_revokes_certificates_of_its_authority_alone(void **state)
     assert_visit("node n2", .use = TLS_SERVE_PEERS, .file = "n2");
 }
 
+static void lists_count_along_the_whole_chain(void **state)
+{
+    MAKE(.kind = CERTIFICATE_AUTHORITY, .name = "middle", .authority = "other");
+    MAKE(.kind = CERTIFICATE_AUTHORITY, .name = "low", .authority = "middle");
+    MAKE(.name = "bob", .authority = "middle");
+    MAKE(.name = "eve", .authority = "middle");
+    MAKE(.name = "joe", .authority = "low");
+    certificates_revoke(temp_folder, "other", "ann");
+    certificates_revoke(temp_folder, "middle", "eve");
+    files_join("all.pem", "other.pem", "middle.pem");
+    assert_opens("n1.pem", "n1.key", "all.pem", "ca.pem");
+    assert_visit("client bob", .file = "bob");
+    assert_visit("refused", .file = "eve");
+
+    /* The root's list is there, but not the root. */
+    char *root = whole_file_read(path_of("other.pem"), NULL);
+    whole_file_write_text(path_of("list.pem"), strstr(root, "-----BEGIN X509 CRL"));
+    free(root);
+    files_join("all.pem", "list.pem", "middle.pem");
+    files_join("all.pem", "all.pem", "low.pem");
+    assert_opens("n1.pem", "n1.key", "all.pem", "ca.pem");
+    assert_visit("client bob", .file = "bob");
+    assert_visit("client joe", .file = "joe");
+
+    certificates_revoke_at(temp_folder, "middle", "low", -60, DAY_S);
+    files_join("all.pem", "middle.pem", "low.pem");
+    assert_opens("n1.pem", "n1.key", "all.pem", "ca.pem");
+    assert_visit("client bob", .file = "bob");
+    assert_visit("refused", .file = "joe");
+}
+
+static void the_newest_list_counts_even_if_it_has_expired(void **state)
+{
+    MAKE(.name = "bob", .authority = "other");
+    MAKE(.name = "eve", .authority = "other");
+    certificates_revoke_at(temp_folder, "other", "bob", -3 * DAY_S, DAY_S);
+    certificates_revoke_at(temp_folder, "other", "eve", -2 * DAY_S, -DAY_S);
+    certificates_revoke_at(temp_folder, "other", "bob", -4 * DAY_S, DAY_S);
+    assert_opens("n1.pem", "n1.key", "other.pem", "ca.pem");
+    assert_visit("refused", .file = "eve");
+    assert_visit("client bob", .file = "bob");
+}
+
 /* ---- Files ---- */
+
+static void a_certificate_that_peers_would_refuse_is_not_taken(void **state)
+{
+    static const struct {
+        const char *usages, *key_type, *message;
+    } issuers[] = {{"serverAuth", NULL, "an authority of its chain lacks the usage clientAuth"},
+                   {"clientAuth", NULL, "an authority of its chain lacks the usage serverAuth"},
+                   {NULL, "RSA1024", "key too"}};
+    for (size_t i = 0; i < 3; i++) {
+        MAKE(.kind = CERTIFICATE_AUTHORITY, .name = "middle", .authority = "ca",
+             .usages = issuers[i].usages, .key_type = issuers[i].key_type);
+        MAKE(.kind = CERTIFICATE_NODE, .name = "x", .authority = "middle");
+        files_join("chain.pem", "x.pem", "middle.pem");
+        assert_refused("chain.pem", "x.key", issuers[i].message);
+    }
+    MAKE(.kind = CERTIFICATE_AUTHORITY, .name = "weak", .key_type = "RSA1024");
+    MAKE(.kind = CERTIFICATE_NODE, .name = "x", .authority = "weak");
+    assert_int_equal(open_with("x.pem", "x.key", "weak.pem", "weak.pem"), -1);
+    assert_non_null(strstr(problem, "a handshake with peers would fail"));
+    certificates_revoke(temp_folder, "ca", "n1");
+    assert_refused("n1.pem", "n1.key", "certificate revoked");
+}
+
+static void a_renewal_keeps_the_clients_port_open_to_nodes(void **state)
+{
+    MAKE(.kind = CERTIFICATE_NODE, .name = "web");
+    const struct tls_side_options sides[] = {
+        {TLS_REQUIRED, path_of("web.pem"), path_of("web.key"), path_of("ca.pem"), "127.0.0.1"},
+        {TLS_REQUIRED, path_of("n1.pem"), path_of("n1.key"), path_of("ca.pem"), NULL}};
+    assert_int_equal(tls_open(sides, &tls, problem, sizeof(problem)), 0);
+    AWAIT_RELOAD("failed", MAKE(.kind = CERTIFICATE_NODE, .name = "web", .authority = "other"));
+    AWAIT_RELOAD("failed",
+                 MAKE(.kind = CERTIFICATE_NODE, .name = "web", .alternatives = "DNS:127.0.0.1"));
+}
+
+static void every_name_counts_and_a_renewal_keeps_this_nodes_name(void **state)
+{
+    char names[1024] = "IP:127.0.0.1", expected[256] = "node";
+    for (int i = 1; i <= 20; i++) {
+        sprintf(names + strlen(names), ",DNS:n%d.node.tierkv", i);
+        sprintf(expected + strlen(expected), " n%d", i);
+    }
+    MAKE(.kind = CERTIFICATE_NODE, .name = "all", .alternatives = names);
+    assert_opens("all.pem", "all.key", "ca.pem", "ca.pem");
+    assert_visit(expected, .use = TLS_SERVE_PEERS, .file = "all");
+    assert_true(tls_claim_node(tls, "n20"));
+    *strrchr(names, ',') = '\0';
+    AWAIT_RELOAD("failed", MAKE(.kind = CERTIFICATE_NODE, .name = "all", .alternatives = names));
+}
 
 static void ordinary_files_work(void **state)
 {
@@ -391,6 +484,7 @@ static void assert_serves(const char *name)
 static void files_are_reloaded_once_they_fit_together(void **state)
 {
     assert_opens("n1.pem", "n1.key", "ca.pem", "ca.pem");
+    assert_true(tls_claim_node(tls, "n1"));
     AWAIT_RELOAD("ok", RENEWAL("in place", "n1"));
     assert_serves("in place");
 
@@ -457,6 +551,11 @@ int main(void)
         TEST(a_session_keeps_its_kind_and_ends_with_a_reload),
         TEST(a_session_ends_with_its_certificate),
         TEST(a_list_revokes_certificates_of_its_authority_alone),
+        TEST(lists_count_along_the_whole_chain),
+        TEST(the_newest_list_counts_even_if_it_has_expired),
+        TEST(a_certificate_that_peers_would_refuse_is_not_taken),
+        TEST(a_renewal_keeps_the_clients_port_open_to_nodes),
+        TEST(every_name_counts_and_a_renewal_keeps_this_nodes_name),
         TEST(ordinary_files_work),
         TEST(each_mistake_is_named_with_its_file),
         TEST(files_are_reloaded_once_they_fit_together),

@@ -1,0 +1,30 @@
+/* Checks certificates against a file of authorities and revocation lists, as `openssl verify -crl_check_all` does.
+ *
+ * It differs in three points. An authority whose issuer is not in the file is trusted like a root. An authority
+ * needs no list. Its newest list counts, even outside the list's dates. Any thread may use a verifier. */
+#ifndef TIERKV_SECURITY_TLS_VERIFIER_H
+#define TIERKV_SECURITY_TLS_VERIFIER_H
+
+#include "security/tls/pem.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Zeros: it trusts nobody. */
+struct verifier {
+    X509_STORE *store; /* The tops of the file's chains, and the lists */
+    STACK_OF(X509) *
+        intermediates; /* The other authorities, which count as long as their chain holds */
+};
+
+/* False: out of memory. Call verifier_close() in any case. */
+bool verifier_open(const struct pem_certificates *file, struct verifier *ret_verifier);
+bool verifier_copy(const struct verifier *verifier, struct verifier *ret_copy);
+void verifier_close(struct verifier *verifier);
+
+/* Checks the certificate with the help of `others`. Returns X509_V_OK or the cause. *ret_until_s: the Unix time at
+ * which the first certificate of the chain expires. */
+int verifier_check(const struct verifier *verifier, X509 *certificate, STACK_OF(X509) * others,
+                   const X509_VERIFY_PARAM *demands, int64_t *ret_until_s);
+
+#endif
