@@ -56,7 +56,7 @@ static void progress_show(struct backup *backup, bool last)
     backup->shown_ms = now;
     uint64_t whole = backup->head.expected_bytes;
     uint64_t share = last ? 100 : whole > 0 ? backup->plain_bytes * 100 / whole : 0;
-    fprintf(stderr, "\r%3" PRIu64 " %%  %.1f MiB%s", share > 99 && !last ? 99 : share,
+    dprintf(STDERR_FILENO, "\r%3" PRIu64 " %%  %.1f MiB%s", share > 99 && !last ? 99 : share,
             (double)backup->bytes / (1 << 20), last ? "\n" : "");
 }
 

@@ -116,7 +116,7 @@ int cli_print_finish(void);
 /* {"key":…,"value":…,"mod_revision":N}; what is not UTF-8 text goes as key_base64, value_base64. */
 int cli_print_record(const void *key, size_t key_len, const void *value, size_t value_len,
                      uint64_t mod_revision);
-/* The bytes; a terminal also gets a newline. */
+/* The exact bytes. A terminal gets them as screen.h says, and a newline. */
 int cli_print_bytes(const void *bytes, size_t length);
 /* Columns of the terminal. SIZE_MAX: the output is none, and nothing is shortened. */
 size_t cli_columns(void);

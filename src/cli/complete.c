@@ -1,8 +1,11 @@
-/* tierkv complete: what may stand at a place of a command line, for the shell (deploy/completion/tierkv).
- * The arguments are the number of the word and all words. Prints one candidate a line. */
+/* tierkv complete: what may stand at a place of a command line. Prints one candidate a line, quoted for bash.
+ *
+ * The arguments are "bash", the line up to the cursor, and the end of that line which a candidate replaces
+ * (deploy/completion/tierkv). Or they are the number of a word, and all words. */
 #include "cli/access/access.h"
 #include "cli/identity.h"
 #include "cli/options.h"
+#include "cli/shell.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -10,9 +13,33 @@
 #define TIMEOUT_MS 1000
 #define KEYS_MAX   200
 
+/* The word that is being typed. */
+struct place {
+    const char *word;
+    size_t kept; /* So many of its bytes stay on the line */
+    char quote;  /* Open behind them; 0: none */
+};
+
 static bool begins(const char *text, const char *with)
 {
     return strncmp(text, with, strlen(with)) == 0;
+}
+
+/* A name that begins with a hyphen would become an option. Readline drops the opening quote before a candidate
+ * that begins with that quote, and adds no closing quote to one that ends with it. */
+static void name_print(const struct place *place, const char *name)
+{
+    if (*name == '-' || !begins(name, place->word)) {
+        return;
+    }
+    const char *rest = name + place->kept;
+    if (!shell_leaves_quotes(rest, strlen(rest), place->quote)) {
+        if (shell_write(stdout, rest, strlen(rest), place->quote) == place->quote &&
+            place->quote != 0) {
+            putchar(place->quote);
+        }
+        putchar('\n');
+    }
 }
 
 static void verbs_print(const char *word)
@@ -25,12 +52,12 @@ static void verbs_print(const char *word)
 }
 
 /* Keys are named up to the next slash, as folders are. */
-static void keys_print(struct cli *cli, const char *word)
+static void keys_print(struct cli *cli, const struct place *place)
 {
     struct tierkv_client *client = NULL;
     struct tierkv_rows *rows = NULL;
-    const struct tierkv_list_options list = {.prefix = word,
-                                             .prefix_len = strlen(word),
+    const struct tierkv_list_options list = {.prefix = place->word,
+                                             .prefix_len = strlen(place->word),
                                              .level = TIERKV_LEVEL_STALE,
                                              .limit = KEYS_MAX,
                                              .keys_only = 1,
@@ -41,12 +68,11 @@ static void keys_print(struct cli *cli, const char *word)
     }
     if (tierkv_list(client, &list, &rows) == 0) {
         for (size_t i = 0; i < rows->n_prefixes; i++) {
-            puts(rows->prefixes[i]);
+            name_print(place, rows->prefixes[i]);
         }
         for (size_t i = 0; i < rows->n; i++) {
-            if (strlen(rows->rows[i].key) == rows->rows[i].key_len &&
-                strchr(rows->rows[i].key, '\n') == NULL) {
-                puts(rows->rows[i].key);
+            if (strlen(rows->rows[i].key) == rows->rows[i].key_len) {
+                name_print(place, rows->rows[i].key);
             }
         }
     }
@@ -66,7 +92,7 @@ static void words_print(const char *words, const char *word)
 }
 
 /* `kind` is "users" or "roles". */
-static void names_print(struct cli *cli, const char *kind, const char *word)
+static void names_print(struct cli *cli, const char *kind, const struct place *place)
 {
     json_t *answer = NULL;
     if (identity_read(cli, false) != CLI_OK ||
@@ -76,16 +102,14 @@ static void names_print(struct cli *cli, const char *kind, const char *word)
     }
     const json_t *list = json_object_get(answer, kind);
     for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *name = access_text(json_array_get(list, i), "name");
-        if (begins(name, word)) {
-            puts(name);
-        }
+        name_print(place, access_text(json_array_get(list, i), "name"));
     }
     json_decref(answer);
 }
 
 /* `words` begins with the verb. The word to complete is number `at`. */
-static void action_complete(struct cli *cli, const struct cli_verb *verb, char **words, int at)
+static void action_complete(struct cli *cli, const struct cli_verb *verb, char **words, int at,
+                            const struct place *place)
 {
     const bool of_user = strcmp(verb->name, "user") == 0, of_role = strcmp(verb->name, "role") == 0;
     const bool gives = strcmp(words[1], "grant") == 0 || strcmp(words[1], "revoke") == 0;
@@ -93,21 +117,16 @@ static void action_complete(struct cli *cli, const struct cli_verb *verb, char *
     if (at == 1) {
         words_print(verb->actions, words[at]);
     } else if (of_user && (strcmp(words[at - 1], "--role") == 0 || (at == 3 && gives))) {
-        names_print(cli, "roles", words[at]);
+        names_print(cli, "roles", place);
     } else if (of_role && at == 3 && (gives || adds)) {
         words_print("read write watch lock monitor join admin", words[at]);
     } else if ((of_user || of_role) && at == 2 && !adds) {
-        names_print(cli, of_user ? "users" : "roles", words[at]);
+        names_print(cli, of_user ? "users" : "roles", place);
     }
 }
 
-int cli_run_complete(struct cli *cli, char **arguments, int n)
+static int word_complete(struct cli *cli, char **words, int at, const struct place *place)
 {
-    int at = atoi(arguments[0]);
-    char **words = arguments + 1;
-    if (at < 1 || at >= n - 1) {
-        return CLI_USAGE;
-    }
     const char *word = words[at];
     char *rest = words[at];
     /* What is being typed, and what follows, is not read as an option. */
@@ -120,9 +139,35 @@ int cli_run_complete(struct cli *cli, char **arguments, int n)
     } else if (verb == NULL) {
         verbs_print(word);
     } else if (verb->actions != NULL) {
-        action_complete(cli, verb, words + first, at - first);
+        action_complete(cli, verb, words + first, at - first, place);
     } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]")) {
-        keys_print(cli, word);
+        keys_print(cli, place);
     }
     return cli_print_finish();
+}
+
+static int line_complete(struct cli *cli, const char *text, const char *replaced)
+{
+    static struct shell_line line, kept;
+    const size_t n = strlen(text), n_replaced = strlen(replaced);
+    if (n_replaced > n || strcmp(text + n - n_replaced, replaced) != 0 ||
+        !shell_line_read(text, n, &line) || !shell_line_read(text, n - n_replaced, &kept) ||
+        line.n < 2 || kept.n != line.n || !begins(line.words[line.n - 1], kept.words[kept.n - 1])) {
+        return CLI_OK;
+    }
+    const struct place place = {.word = line.words[line.n - 1],
+                                .kept = strlen(kept.words[kept.n - 1]),
+                                .quote = kept.quote};
+    return word_complete(cli, line.words, line.n - 1, &place);
+}
+
+int cli_run_complete(struct cli *cli, char **arguments, int n)
+{
+    if (strcmp(arguments[0], "bash") == 0) {
+        return line_complete(cli, arguments[1], arguments[2]);
+    }
+    const int at = atoi(arguments[0]);
+    char **words = arguments + 1;
+    return at >= 1 && at < n - 1 ? word_complete(cli, words, at, &(struct place){.word = words[at]})
+                                 : CLI_USAGE;
 }

@@ -4,6 +4,7 @@
 
 #include "cli/identity.h"
 #include "cli/options.h"
+#include "cli/screen.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -140,7 +141,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
 
 int main(int argc, char **argv)
 {
-    if (!reserve_descriptors()) {
+    if (!reserve_descriptors() || !screen_open()) {
         return CLI_FAILED;
     }
     const char *endpoints = getenv("TIERKV_ENDPOINTS");

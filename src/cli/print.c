@@ -1,5 +1,6 @@
 /* How results look: raw bytes, JSON, aligned lines and tables. */
 #include "cli/cli.h"
+#include "cli/screen.h"
 #include "client/row.h"
 
 #include <errno.h>
@@ -13,13 +14,15 @@
 #define COLUMNS_MAX    16
 #define PATH_BYTES_MAX 256
 
-int cli_print_finish(void)
+static int report_output_failure(void)
 {
-    if (fflush(stdout) == 0 && !ferror(stdout)) {
-        return CLI_OK;
-    }
     fprintf(stderr, "tierkv: standard output: %s\n", strerror(errno));
     return CLI_FAILED;
+}
+
+int cli_print_finish(void)
+{
+    return fflush(stdout) == 0 && !ferror(stdout) ? CLI_OK : report_output_failure();
 }
 
 static int report_not_understood(void)
@@ -53,10 +56,11 @@ int cli_print_record(const void *key, size_t key_len, const void *value, size_t 
 
 int cli_print_bytes(const void *bytes, size_t length)
 {
-    /* Asked only after a success: isatty sets errno. */
-    if (fwrite(bytes, 1, length, stdout) == length && isatty(STDOUT_FILENO)) {
-        putchar('\n');
+    if (!isatty(STDOUT_FILENO)) {
+        return screen_write_raw(STDOUT_FILENO, bytes, length) ? CLI_OK : report_output_failure();
     }
+    fwrite(bytes, 1, length, stdout);
+    putchar('\n');
     return cli_print_finish();
 }
 

@@ -32,8 +32,10 @@ static const char watch_details[] =
     "A command of --exec finds the key in $TIERKV_KEY, put or delete in $TIERKV_EVENT and the\n"
     "revision in $TIERKV_REVISION. The value is its standard input:\n"
     "\n"
-    "  tierkv watch app/config --initial --exec 'cat >/etc/app.conf && systemctl reload app'\n"
+    "  tierkv watch app/config --initial --exec '[ $TIERKV_EVENT = put ] || exit 0; "
+    "f=/etc/app.conf; cp -p $f $f.new; cat >$f.new && mv $f.new $f && systemctl reload app'\n"
     "\n"
+    "This keeps the file if the key is deleted, and replaces it in one step with the same mode.\n"
     "Write \"$TIERKV_KEY\" with its quotes. A key with a zero byte stands in\n"
     "$TIERKV_KEY_BASE64 instead.\n";
 
@@ -48,9 +50,12 @@ static const char txn_details[] =
 
 static const char lock_details[] =
     "Waits until nobody else holds the lock KEY, then runs COMMAND, and releases the lock when\n"
-    "it ends. The exit status is that of COMMAND. If the lock is lost, COMMAND gets SIGTERM, and\n"
-    "SIGKILL if it does not end. $TIERKV_LOCK_TOKEN grows with each holder: other systems can\n"
-    "refuse writes with an older one. Without COMMAND the lock is held until you end tierkv.\n"
+    "it ends. The exit status is that of COMMAND. Without COMMAND the lock is held until you end\n"
+    "tierkv. The wait goes on through failovers and outages, in the order of arrival.\n"
+    "\n"
+    "If tierkv is killed or cannot renew the lock, or a signal ends COMMAND, all processes of\n"
+    "COMMAND get SIGTERM, and SIGKILL before the lock passes on. $TIERKV_LOCK_TOKEN grows with\n"
+    "each holder: other systems can refuse writes with an older one.\n"
     "\n"
     "Options stand before KEY:\n"
     "\n"
@@ -157,7 +162,7 @@ static const char auth_details[] =
 static const char login_details[] =
     "The token ends after the servers' login-ttl. Until then commands need no password:\n"
     "\n"
-    "  export TIERKV_TOKEN=$(tierkv login ann)\n";
+    "  TIERKV_TOKEN=$(tierkv login ann) && export TIERKV_TOKEN\n";
 
 #define VERB(verb, usage, least, most, function, ...)                                              \
     {                                                                                              \

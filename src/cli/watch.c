@@ -4,6 +4,7 @@
  * the value is its standard input. So no byte of them is ever part of a command line. */
 #include "cli/options.h"
 #include "cli/rows.h"
+#include "cli/screen.h"
 
 #include "client/base64.h"
 
@@ -12,6 +13,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -42,42 +44,29 @@ static void environment_set(const struct tierkv_row *row, const char *event)
     free(coded);
 }
 
-/* Stops early if the command does not read its input. */
-static void value_write(int fd, const struct tierkv_row *row)
-{
-    for (size_t done = 0; done < row->value_len;) {
-        ssize_t n = write(fd, row->value + done, row->value_len - done);
-        if (n < 0 && errno != EINTR) {
-            return;
-        }
-        done += n > 0 ? (size_t)n : 0;
-    }
-}
-
+/* The input is a file in memory. From a pipe the command would read half a value if tierkv were killed. */
 static int command_run(const char *command, const struct tierkv_row *row, const char *event)
 {
-    int ends[2], status = 0;
-    if (pipe(ends) != 0) {
-        fprintf(stderr, "tierkv: %s\n", strerror(errno));
-        return CLI_FAILED;
-    }
+    int status = 0;
+    const int input = memfd_create("value", MFD_CLOEXEC);
     environment_set(row, event);
-    pid_t pid = fork();
+    const pid_t pid = input >= 0 && screen_write_raw(input, row->value, row->value_len) &&
+                              lseek(input, 0, SEEK_SET) == 0
+                          ? fork()
+                          : -1;
     if (pid == 0) {
         signal(SIGPIPE, SIG_DFL);
-        dup2(ends[0], STDIN_FILENO);
-        close(ends[0]);
-        close(ends[1]);
+        dup2(input, STDIN_FILENO);
         execl("/bin/sh", "sh", "-c", command, (char *)NULL);
         _exit(127);
     }
-    close(ends[0]);
-    if (pid > 0) {
-        value_write(ends[1], row);
-    }
-    close(ends[1]);
     if (pid < 0) {
         fprintf(stderr, "tierkv: %s\n", strerror(errno));
+    }
+    if (input >= 0) {
+        close(input);
+    }
+    if (pid < 0) {
         return CLI_FAILED;
     }
     pid_t ended;

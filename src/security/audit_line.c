@@ -1,6 +1,8 @@
 /* See audit_line.h. */
 #include "security/audit_line.h"
 
+#include "base/utf8.h"
+
 #include <inttypes.h>
 #include <jansson.h>
 #include <openssl/evp.h>
@@ -47,6 +49,30 @@ static int number_add(json_t *line, const char *name, uint64_t number)
     return json_object_set_new(line, name, json_integer((json_int_t)number));
 }
 
+/* JSON lets DEL and the C1 controls pass, but a terminal that shows the file obeys them. Frees `text`. */
+static char *controls_escape(char *text)
+{
+    char *escaped = NULL;
+    size_t n;
+    if (text == NULL || strpbrk(text, "\x7f\xc2") == NULL) {
+        return text;
+    }
+    FILE *out = open_memstream(&escaped, &n);
+    for (const unsigned char *at = (const unsigned char *)text; out != NULL && *at != '\0'; at++) {
+        if (utf8_is_control(at)) {
+            at += *at == 0xc2;
+            fprintf(out, "\\u%04x", *at);
+        } else {
+            fputc(*at, out);
+        }
+    }
+    if (out != NULL) {
+        fclose(out);
+    }
+    free(text);
+    return escaped;
+}
+
 char *audit_line_write(const struct audit_event *event)
 {
     json_t *line = json_pack("{so ss}", "time", time_write(event->time_ms), "event", event->event);
@@ -73,7 +99,7 @@ char *audit_line_write(const struct audit_event *event)
     }
     char *text = failed == 0 && line != NULL ? json_dumps(line, JSON_COMPACT) : NULL;
     json_decref(line);
-    return text;
+    return controls_escape(text);
 }
 
 bool audit_line_read(const char *line, size_t n, struct audit_change *ret_change)

@@ -1,0 +1,177 @@
+/* Users' text stays text: in the shell's completion, on the terminal, and in the example of the help. */
+#include "lib/cluster.h"
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+#include "lib/terminal.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
+#include "tierkv/client.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define TIERKV(...) tierkv((const char *const[]){TIERKV_PATH, "-t", "60s", __VA_ARGS__, NULL})
+
+static struct cluster *cluster;
+static struct tierkv_client *client;
+static struct terminal terminal;
+
+static int start(void **state)
+{
+    cluster = cluster_start(1, NULL);
+    const struct tierkv_client_options options = {.endpoints = cluster_endpoints(cluster),
+                                                  .timeout_ms = WAIT_MS_MAX};
+    char path[4096];
+    snprintf(path, sizeof(path), "%.*s:/usr/bin:/bin",
+             (int)(strlen(TIERKV_PATH) - strlen("/tierkv")), TIERKV_PATH);
+    setenv("PATH", path, 1);
+    setenv("TIERKV_ENDPOINTS", options.endpoints, 1);
+    setenv("INPUTRC", "/dev/null", 1);
+    setenv("HISTFILE", "", 1);
+    setenv("TERM", "dumb", 1);
+    return tierkv_client_open(&options, &client) != 0 || chdir(cluster_folder(cluster)) != 0;
+}
+
+static int stop(void **state)
+{
+    tierkv_client_close(client);
+    cluster_stop(cluster);
+    return 0;
+}
+
+static void put(const char *key, const char *value)
+{
+    assert_int_equal(tierkv_put(client, key, strlen(key), value, strlen(value), NULL), 0);
+}
+
+/* Returns the output, which lasts until the next call. */
+static const char *tierkv(const char *const arguments[])
+{
+    static struct process_result result;
+    process_result_free(&result);
+    process_run(arguments, NULL, 0, WAIT_MS_MAX, &result);
+    assert_int_equal(result.status, 0);
+    return result.output;
+}
+
+/* Types the keys and Enter. Returns whether the line has printed the value. */
+static bool line_gets_value(const char *keys)
+{
+    const size_t from = terminal.n_awaited;
+    terminal_type(&terminal, keys);
+    terminal_type(&terminal, "\n");
+    terminal_await(&terminal, "[ready]");
+    assert_int_equal(access("ran", F_OK), -1);
+    return strstr(terminal.shown + from, "the value") != NULL;
+}
+
+static void a_completed_key_is_one_word_in_any_quotes(void **state)
+{
+    static const char *const lines[] = {
+        "tierkv get a/\t",   "tierkv get \"a/\t", "tierkv get 'a/\t",
+        "tierkv get b:c=\t", "tierkv get d\\ \t", "tierkv get \"d \"\t",
+        "tierkv get 'e\t",   "tierkv get \"f\t",  "tierkv get g\t\t"};
+    put("a/x $(>ran) `>ran` \\;>ran; '\">ran !! * ~ {a,b} \n\x1b\xc2\x9b \xc3\xa4\xff #",
+        "the value");
+    put("b:c=d;>ran", "the value");
+    put("d e&>ran", "the value");
+    put("ee'", "the value");
+    put("ff\"", "the value");
+    put("g\n>ran $x/y z", "the value");
+    terminal_open((const char *const[]){"/bin/bash", "--norc", "-i", NULL}, &terminal);
+    line_gets_value("PS1='[rea''dy]' PS2=$PS1; source '" COMPLETION_PATH "'");
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        /* Completion waits only a second for the node, and a busy machine may need more. */
+        for (int tries = 0; !line_gets_value(lines[i]); tries++) {
+            if (tries == 20) {
+                fail_msg("%s: %s", lines[i], terminal.shown + terminal.n - 400);
+            }
+            terminal_type(&terminal, "\x03");
+            terminal_await(&terminal, "[ready]");
+        }
+    }
+    terminal_type(&terminal, "exit 0\n");
+    assert_int_equal(terminal_close(&terminal), 0);
+}
+
+static void no_key_is_offered_that_would_change_the_line(void **state)
+{
+    put("--prefix", "");
+    put("'>ran'", "");
+    assert_null(strstr(TIERKV("complete", "bash", "tierkv del ", ""), "--prefix"));
+    assert_null(strstr(TIERKV("complete", "bash", "tierkv del '", ""), ">ran'"));
+    assert_string_equal(TIERKV("complete", "bash", "tierkv del $'", ""), "");
+}
+
+static void control_characters_reach_no_terminal(void **state)
+{
+    static const char text[] = "c/\x1b[2J\xc2\x9b\x7f\r\xc3\xa4";
+    char lease[32];
+    assert_int_equal(sscanf(TIERKV("lease", "grant", "1h"), "%31s", lease), 1);
+    TIERKV("put", text, text, "--lease", lease);
+    const char *const commands[][4] = {{"get", text, "-o", "json"},
+                                       {"history", text, "-o", "json"},
+                                       {"export", "c/"},
+                                       {"lease", "get", lease},
+                                       {"list", "c/"},
+                                       {"history", text}};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        const char *output = TIERKV(commands[i][0], commands[i][1], commands[i][2], commands[i][3]);
+        assert_null(strpbrk(output, "\x1b\x9b\x7f\r"));
+        assert_non_null(strstr(output, "\xc3\xa4"));
+    }
+    whole_file_write_text("exported", TIERKV("export", "c/"));
+    TIERKV("diff", "exported");
+    assert_string_equal(TIERKV("get", text), text);
+
+    put("c/binary", "\x1b]0;\x9b\xc2\x9b\r\n\xe2\x82");
+    terminal_open((const char *const[]){TIERKV_PATH, "-t", "60s", "get", "c/binary", NULL},
+                  &terminal);
+    terminal_await(&terminal, "\\u001b]0;\\x9b\\u009b\r\r\n\\xe2\\x82\r\n");
+    assert_int_equal(terminal_close(&terminal), 0);
+}
+
+static bool file_is(const char *path, const char *text)
+{
+    char *bytes = access(path, F_OK) == 0 ? whole_file_read(path, NULL) : NULL;
+    const bool is = bytes != NULL && strcmp(bytes, text) == 0;
+    free(bytes);
+    return is;
+}
+
+static void the_example_of_watch_keeps_its_file_whole(void **state)
+{
+    whole_file_write_text("app.conf", "old");
+    assert_int_equal(chmod("app.conf", 0600), 0);
+    put("app/config", "1");
+    const pid_t pid = process_start(
+        (const char *const[]){
+            "/bin/bash", "-c",
+            "eval exec \"$(tierkv watch --help | sed -n '/^ *tierkv watch/{s|/etc/||;"
+            "s|systemctl reload app|echo $(cat app.conf) >>loaded|;p}')\"",
+            NULL},
+        "watch.log");
+    WAIT_UNTIL(file_is("loaded", "1\n"));
+    TIERKV("del", "app/config");
+    put("app/config", "2");
+    WAIT_UNTIL(file_is("loaded", "1\n2\n") || file_is("loaded", "1\n\n2\n"));
+    kill(pid, SIGTERM);
+    process_wait(pid, WAIT_MS_MAX);
+    struct stat status;
+    assert_true(file_is("loaded", "1\n2\n"));
+    assert_true(stat("app.conf", &status) == 0 && (status.st_mode & 0777) == 0600);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_completed_key_is_one_word_in_any_quotes),
+        cmocka_unit_test(no_key_is_offered_that_would_change_the_line),
+        cmocka_unit_test(control_characters_reach_no_terminal),
+        cmocka_unit_test(the_example_of_watch_keeps_its_file_whole),
+    };
+    return cmocka_run_group_tests(tests, start, stop);
+}
