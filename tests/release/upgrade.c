@@ -29,6 +29,7 @@ static const char *const flags[] = {"--election-timeout=500ms",  "--heartbeat=50
                                     "--cold-segment-bytes=1MiB", NULL};
 
 static const char *former_program;
+static bool former_is_first; /* It is release 0.1.0 */
 
 struct story {
     struct cluster *cluster;
@@ -75,7 +76,7 @@ static bool former_goes_on(struct story *story, size_t node)
     log = cluster_log(story->cluster, node);
     const char *said = log + log_len;
     if (status == 0 || status > 128 || strstr(said, "format") == NULL ||
-        strstr(said, cluster_directory(story->cluster, node)) == NULL) {
+        (former_is_first && strstr(said, cluster_directory(story->cluster, node)) == NULL)) {
         fail_msg("the former release ended with status %d, and does not name the format: %s",
                  status, said);
     }
@@ -136,7 +137,7 @@ static void kill_one(struct story *story)
 
 /* ---- Requests that the former release does not know ---- */
 
-/* Whether a transaction is carried out. Members of the former release would stop if they got it. */
+/* Whether a transaction is carried out. Members of release 0.1.0 would stop if they got it. */
 static bool txn_is_taken(struct story *story)
 {
     bool taken = false;
@@ -150,6 +151,37 @@ static bool txn_is_taken(struct story *story)
                 taken;
     }
     return taken;
+}
+
+/* Repeats the request until the cluster has carried it out, or has refused it as too large. */
+static long post(struct story *story, const char *path, const char *body)
+{
+    const struct http_request request = {.method = "POST",
+                                         .address = cluster_address(story->cluster, 0),
+                                         .path = path,
+                                         .body = body,
+                                         .follow = true};
+    long status = 0;
+    WAIT_UNTIL((status = http_status(request)) == 200 || status == 413);
+    return status;
+}
+
+/* Deletes more keys than level 2 allows. Members of release 0.2.0 do that, so all must as long as there is one. */
+static bool large_delete_is_taken(struct story *story)
+{
+    enum { PARTS = 18, KEYS = 4000 };
+    static char body[KEYS * 32];
+    for (unsigned part = 0; part < PARTS; part++) {
+        char *end = body;
+        for (unsigned i = 0; i < KEYS; i++) {
+            end += sprintf(end, "%c\"many%u/%u/%u\":1", i == 0 ? '{' : ',', part % 2, part, i);
+        }
+        memcpy(end, "}", 2);
+        assert_int_equal(post(story, "/key", body), 200);
+    }
+    return post(story, "/txn",
+                "{\"then\":[{\"delete\":\"many0/\",\"prefix\":true},"
+                "{\"delete\":\"many1/\",\"prefix\":true}]}") == 200;
 }
 
 /* ---- All nodes ---- */
@@ -175,6 +207,10 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     random_init(&story.random, seed);
     cluster_use_program(former_program);
     story.cluster = cluster_start(NODES, flags);
+    json_t *status = cluster_status(story.cluster, 0);
+    const char *version = json_string_value(json_object_get(status, "version"));
+    former_is_first = version == NULL || strcmp(version, "0.1.0") == 0;
+    json_decref(status);
     story.load = load_start(&(struct load_options){.endpoints = cluster_endpoints(story.cluster),
                                                    .n_threads = 6,
                                                    .n_keys = 200,
@@ -185,11 +221,15 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     for (size_t i = 0; i < NODES; i++) {
         writes_pass(&story);
         upgrade(&story, (first + i) % NODES);
-        assert_true(i == NODES - 1 || !txn_is_taken(&story));
+        if (i < NODES - 1) {
+            assert_true(former_is_first ? !txn_is_taken(&story) : large_delete_is_taken(&story));
+            check(&story);
+        }
         writes_pass(&story);
         kill_one(&story);
     }
     WAIT_UNTIL(txn_is_taken(&story));
+    WAIT_UNTIL(!large_delete_is_taken(&story));
     check(&story);
     for (size_t i = 0; i < NODES; i++) {
         stop(&story, i);
