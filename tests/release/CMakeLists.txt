@@ -1,6 +1,6 @@
 # What a release offers keeps working. A folder for each release; `gather` makes most of it from the release's
 # own programs.
-set(releases 0.1.0)
+set(releases 0.1.0 0.2.0)
 
 # For each test; against those that hang.
 set(time_max_s 600)
@@ -13,10 +13,15 @@ foreach(test data exposure offer)
   target_compile_options(release_${test}_test PRIVATE -Wno-unused-parameter)
   target_link_libraries(release_${test}_test PRIVATE testlib)
   add_dependencies(release_${test}_test tierkvd tierkv)
+endforeach()
+foreach(test data exposure)
   add_test(NAME release/${test} COMMAND release_${test}_test)
   set_tests_properties(release/${test} PROPERTIES LABELS integration TIMEOUT ${time_max_s})
 endforeach()
-set_property(TEST release/offer APPEND PROPERTY LABELS long)
+foreach(release ${releases})
+  add_test(NAME release/offer/${release} COMMAND release_offer_test ${release})
+  set_tests_properties(release/offer/${release} PROPERTIES LABELS "integration;long" TIMEOUT ${time_max_s})
+endforeach()
 target_compile_definitions(release_offer_test PRIVATE BUILD_TREE="${PROJECT_BINARY_DIR}")
 add_dependencies(release_offer_test tierbench)
 

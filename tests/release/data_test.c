@@ -6,7 +6,10 @@
  *   KEY REVISION LENGTH PATTERN    the value is PATTERN over and over, up to LENGTH bytes
  *   KEY -                          there is no such key (any more)
  *
- * KEY and PATTERN are percent-encoded. `gather` makes both files. */
+ * KEY and PATTERN are percent-encoded. RELEASE/NAME.answers, if there is one, has the rest: leases, locks,
+ * sessions, services, users and the history. Each line is AUTHORIZATION, PATH and the JSON that the release
+ * answered to a GET, with tabs between them. RELEASE/NAME.backup is a backup of the same state. `gather` makes
+ * all these files. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"
@@ -25,6 +28,9 @@
 #define PATTERN_BYTES 256
 #define PATH_BYTES    4096
 #define TIMEOUT_MS    60000
+
+/* The history of an archive must not end by the calendar. */
+#define KEEPS_HISTORY "--history-age=800000h"
 
 struct line {
     char key[KEY_BYTES]; /* Encoded */
@@ -131,6 +137,60 @@ static uint64_t check_keys(const char *address, const char *list_path)
     return revision;
 }
 
+/* Objects of today may have more members. */
+static bool json_contains(json_t *whole, json_t *part)
+{
+    const char *name;
+    json_t *member;
+    size_t i;
+    bool contains = whole != NULL && json_typeof(whole) == json_typeof(part) &&
+                    json_array_size(whole) == json_array_size(part);
+
+    json_object_foreach(part, name, member)
+    {
+        contains = contains && json_contains(json_object_get(whole, name), member);
+    }
+    json_array_foreach(part, i, member)
+    {
+        contains = contains && json_contains(json_array_get(whole, i), member);
+    }
+    return json_is_object(part) || json_is_array(part) ? contains : json_equal(whole, part);
+}
+
+static void check_answers(const char *address, const char *list_path, bool has_history)
+{
+    FILE *list = fopen(list_path, "re");
+    char *line = NULL, header[256];
+    size_t capacity = 0;
+
+    while (list != NULL && getline(&line, &capacity, list) > 0) {
+        struct http_answer answer;
+        char *rest = line;
+        snprintf(header, sizeof(header), "Authorization: %s", strsep(&rest, "\t"));
+        const char *path = strsep(&rest, "\t");
+        assert_non_null(rest);
+        if (!has_history &&
+            (strncmp(path, "/history", 8) == 0 || strncmp(path, "/watch", 6) == 0)) {
+            continue;
+        }
+        http_run(&(struct http_request){.address = address, .path = path, .headers = {header}},
+                 &answer);
+        assert_int_not_equal(answer.status, 0);
+        json_t *then = json_loads(rest, 0, NULL), *now = json_loads(answer.body, 0, NULL);
+        if (then == NULL || !json_contains(now, then)) {
+            fail_msg("%s: %s has answered\n%sand now answers\n%s", list_path, path, rest,
+                     answer.body);
+        }
+        json_decref(then);
+        json_decref(now);
+        http_free(&answer);
+    }
+    free(line);
+    if (list != NULL) {
+        fclose(list);
+    }
+}
+
 /* Returns how many data directories there are in the folder now. */
 static size_t unpack(const char *archive, const char *folder)
 {
@@ -159,7 +219,7 @@ static struct cluster *cluster_of(const char *archive)
 
     temp_folder_make(folder);
     size_t n = unpack(archive, folder);
-    struct cluster *cluster = cluster_new(n, NULL);
+    struct cluster *cluster = cluster_new(n, (const char *const[]){KEEPS_HISTORY, NULL});
     for (size_t i = 0; i < n; i++) {
         snprintf(path, sizeof(path), "%s/n%zu", folder, i);
         assert_int_equal(rename(path, cluster_directory(cluster, i)), 0);
@@ -184,17 +244,20 @@ static void write_key(const char *address, uint64_t revision)
 }
 
 /* Started twice, since the first start may bring the directory into a newer form. */
-static void check_archive(const char *archive)
+static void check_cluster(struct cluster *cluster, const char *file, const char *suffix,
+                          bool has_history)
 {
-    char list_path[PATH_BYTES];
-    struct cluster *cluster = cluster_of(archive);
+    char keys[PATH_BYTES], answers[PATH_BYTES];
+    const int stem_len = (int)(strlen(file) - strlen(suffix));
 
-    int stem_len = (int)(strlen(archive) - strlen(".tar.zst"));
-    snprintf(list_path, sizeof(list_path), "%.*s.keys", stem_len, archive);
+    print_message("%s\n", file);
+    snprintf(keys, sizeof(keys), "%.*s.keys", stem_len, file);
+    snprintf(answers, sizeof(answers), "%.*s.answers", stem_len, file);
     for (int starts = 0; starts < 2; starts++) {
         cluster_restart(cluster);
         const char *address = cluster_address(cluster, cluster_wait_leader(cluster));
-        write_key(address, check_keys(address, list_path));
+        write_key(address, check_keys(address, keys));
+        check_answers(address, answers, has_history);
         if (starts == 0) {
             cluster_kill(cluster);
         }
@@ -209,15 +272,30 @@ static void data_of_each_release_is_opened_whole(void **state)
     (void)state;
     assert_int_equal(glob(RELEASES_FOLDER "/*/*.tar.zst", 0, NULL, &archives), 0);
     for (size_t i = 0; i < archives.gl_pathc; i++) {
-        print_message("%s\n", archives.gl_pathv[i]);
-        check_archive(archives.gl_pathv[i]);
+        check_cluster(cluster_of(archives.gl_pathv[i]), archives.gl_pathv[i], ".tar.zst", true);
     }
     globfree(&archives);
+}
+
+static void a_backup_of_each_release_is_restored_whole(void **state)
+{
+    char flag[PATH_BYTES];
+    glob_t backups;
+
+    (void)state;
+    assert_int_equal(glob(RELEASES_FOLDER "/*/*.backup", 0, NULL, &backups), 0);
+    for (size_t i = 0; i < backups.gl_pathc; i++) {
+        snprintf(flag, sizeof(flag), "--restore=%s", backups.gl_pathv[i]);
+        check_cluster(cluster_new(1, (const char *const[]){flag, NULL}), backups.gl_pathv[i],
+                      ".backup", false);
+    }
+    globfree(&backups);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(data_of_each_release_is_opened_whole, cluster_teardown)};
+        cmocka_unit_test_teardown(data_of_each_release_is_opened_whole, cluster_teardown),
+        cmocka_unit_test_teardown(a_backup_of_each_release_is_restored_whole, cluster_teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

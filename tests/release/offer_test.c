@@ -15,11 +15,13 @@
  * no longer holds, a line that begins with "corrected" says why. Such lines are written by hand, and
  * gathering again removes them.
  *
+ * `offer_test RELEASE` tests one release, whose lists share the same nodes in the order of their names.
  * `offer_test RELEASE BUILD_TREE` puts a release's questions to other programs and writes their
  * answers into its lists: see `gather`. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"
+#include "lib/port.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
 
@@ -42,7 +44,7 @@ static char folder[TEMP_FOLDER_PATH_BYTES]; /* Questions are asked in it */
 static struct cluster *cluster;
 static struct cluster *lonely; /* Its only running node waits for one that does not run */
 static struct cluster *full;   /* Its disk is too small for it */
-static const char *release = "*";
+static const char *release;
 static const char *gathering; /* A build tree; NULL: this is a test */
 
 /* ---- Facts ---- */
@@ -190,7 +192,7 @@ static void add_output(struct facts *facts, char *output)
 static void ask(const char *question, struct facts *ret_facts)
 {
     char script[QUESTION_BYTES + TEMP_FOLDER_PATH_BYTES + 64];
-    snprintf(script, sizeof(script), "set -o pipefail; cd '%s' && %s", folder, question);
+    snprintf(script, sizeof(script), "set -o pipefail; cd '%s' || exit; %s", folder, question);
     struct process_result result =
         process_run_list(TIMEOUT_MS, "/usr/bin/env", "bash", "-c", script, NULL);
     facts_add(ret_facts, "exit %d", result.status);
@@ -372,6 +374,15 @@ static void set_here(const char *path)
     setenv("here", here, 1);
 }
 
+/* On the leader. */
+static void grpc_listen(void)
+{
+    static char flag[64];
+    snprintf(flag, sizeof(flag), "--etcd-listen=127.0.0.1:%u", port_free());
+    cluster_node_flag(cluster, 0, flag);
+    setenv("grpc", strchr(flag, '=') + 1, 1);
+}
+
 static int set_up(void **state)
 {
     static const char *const no_room[] = {"--disk-free-bytes-min=1TiB", NULL};
@@ -386,6 +397,9 @@ static int set_up(void **state)
     cluster = cluster_new(NODES, NULL);
     lonely = cluster_new(2, NULL);
     full = cluster_new(1, no_room);
+    if (strcmp(release, "0.1.0") != 0) {
+        grpc_listen();
+    }
     cluster_node_start(lonely, 1);
     cluster_node_start(full, 0);
     for (size_t i = 0; i < NODES; i++) {
@@ -402,7 +416,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void todays_programs_offer_what_each_release_did(void **state)
+static void todays_programs_offer_what_the_release_did(void **state)
 {
     char pattern[4096];
     glob_t lists;
@@ -432,10 +446,12 @@ static void todays_programs_offer_what_each_release_did(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(todays_programs_offer_what_each_release_did)};
-    if (argc == 3) {
-        release = argv[1];
-        gathering = argv[2];
+        cmocka_unit_test(todays_programs_offer_what_the_release_did)};
+    if (argc < 2 || argc > 3) {
+        fputs("usage: offer_test RELEASE [BUILD_TREE]\n", stderr);
+        return 2;
     }
+    release = argv[1];
+    gathering = argv[2];
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
