@@ -170,7 +170,12 @@ static int folder_make(const char *path, char *error_text, size_t error_text_siz
         }
     }
     struct stat status;
-    if (stat(path, &status) != 0 || !S_ISDIR(status.st_mode)) {
+    if (stat(path, &status) != 0) {
+        int cause = errno;
+        error_text_print(error_text, error_text_size, "cannot open %s: %s", path, strerror(cause));
+        return folder_status(cause);
+    }
+    if (!S_ISDIR(status.st_mode)) {
         error_text_print(error_text, error_text_size, "%s is not a directory", path);
         return TIERS_INVALID;
     }

@@ -9,6 +9,8 @@
  */
 #include "node/datadir.h"
 
+#include "base/file_exists.h"
+
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -52,7 +54,7 @@ __attribute__((format(printf, 2, 3))) static int fail(const struct opening *open
 
 static int fail_errno(const struct opening *opening, const char *action, const char *path)
 {
-    return fail(opening, "cannot %s %s: %s", action, path, strerror(errno));
+    return file_explain(action, path, opening->error_text, opening->error_text_size);
 }
 
 /* The caller must free() the path. Returns NULL if out of memory, and sets the error text. */
@@ -111,9 +113,10 @@ static int directory_make(const struct opening *opening, const char *path)
     return S_ISDIR(status.st_mode) ? 0 : fail(opening, "%s is not a directory", path);
 }
 
-static bool exists(const char *path)
+/* Returns 1, 0, or -1 after a failure. */
+static int exists(const struct opening *opening, const char *path)
 {
-    return access(path, F_OK) == 0;
+    return file_exists(path, opening->error_text, opening->error_text_size);
 }
 
 static int lock_take(const struct opening *opening, const char *directory, int *ret_fd)
@@ -141,20 +144,39 @@ static int lock_take(const struct opening *opening, const char *directory, int *
     return result;
 }
 
-/* Returns 1, 0, or -1 after a failure. Ignores hidden names. */
-static int directory_empty(const struct opening *opening, const char *path)
+/* Calls `visit` with the path and the name of each entry that is not hidden, until it fails. */
+static int directory_each(const struct opening *opening, const char *directory,
+                          int (*visit)(const struct opening *, const char *path, const char *name))
 {
-    DIR *stream = opendir(path);
+    DIR *stream = opendir(directory);
     if (stream == NULL) {
-        return fail_errno(opening, "read", path);
+        return fail_errno(opening, "read", directory);
     }
-    int result = 1;
-    const struct dirent *entry;
-    while (result == 1 && (entry = readdir(stream)) != NULL) {
-        result = entry->d_name[0] == '.';
+    int result = 0;
+    while (result == 0) {
+        errno = 0;
+        const struct dirent *entry = readdir(stream);
+        if (entry == NULL) {
+            result = errno != 0 ? fail_errno(opening, "read", directory) : 0;
+            break;
+        }
+        if (entry->d_name[0] != '.') {
+            char *path = path_make(opening, "%s/%s", directory, entry->d_name);
+            result = path != NULL ? visit(opening, path, entry->d_name) : -1;
+            free(path);
+        }
     }
     closedir(stream);
     return result;
+}
+
+/* Whether this is the name of a state's directory. */
+static bool state_name_parse(const char *name, uint64_t *ret_state)
+{
+    char *end;
+    errno = 0;
+    *ret_state = strtoull(name, &end, 10);
+    return isdigit((unsigned char)name[0]) && *end == '\0' && errno == 0;
 }
 
 /* -------------------------------------------------------------------------------------- CURRENT */
@@ -270,31 +292,53 @@ static int state_paths_make(struct opening *opening)
                : -1;
 }
 
+static int cold_file_refuse(const struct opening *opening, const char *path, const char *name)
+{
+    (void)name;
+    return fail(
+        opening,
+        "%s belongs to another data directory: %s has no data. Is its disk mounted? If that "
+        "data is lost or given up, empty %s, too",
+        path, opening->directory, opening->cold_directory);
+}
+
+/* A new state would remove the cold values of any other state, and take over its history. */
+static int cold_entry_check(const struct opening *opening, const char *path, const char *name)
+{
+    uint64_t state;
+    return state_name_parse(name, &state) || strcmp(path, opening->datadir.history_path) == 0
+               ? directory_each(opening, path, cold_file_refuse)
+               : 0;
+}
+
+/* The same for its warm tier. */
+static int state_entry_check(const struct opening *opening, const char *path, const char *name)
+{
+    uint64_t state;
+    if (!state_name_parse(name, &state)) {
+        return 0;
+    }
+    char *warm = path_make(opening, "%s/warm", path);
+    int result = warm != NULL ? exists(opening, warm) : -1;
+    if (result > 0) {
+        result = fail(opening, "%s is missing, but %s exists", opening->current_path, warm);
+    }
+    free(warm);
+    return result;
+}
+
 static int state_create(struct opening *opening)
 {
     struct datadir *datadir = &opening->datadir;
     int result = -1;
     datadir->state = 1;
     char *number = path_make(opening, "%s/%" PRIu64, opening->state_directory, datadir->state);
-    if (number == NULL || state_paths_make(opening) != 0) {
-        goto out;
-    }
-    if (exists(datadir->warm_path)) {
-        fail(opening, "%s is missing, but %s exists", opening->current_path, datadir->warm_path);
-        goto out;
-    }
-    if (directory_make(opening, datadir->cold_path) != 0 || directory_make(opening, number) != 0) {
-        goto out;
-    }
-    int empty = directory_empty(opening, datadir->cold_path);
-    if (empty == 0) {
-        fail(opening, "%s is not empty: it belongs to another data directory, not to %s",
-             datadir->cold_path, opening->directory);
-    }
-    if (empty == 1) {
+    if (number != NULL && state_paths_make(opening) == 0 &&
+        directory_each(opening, opening->state_directory, state_entry_check) == 0 &&
+        directory_each(opening, opening->cold_directory, cold_entry_check) == 0 &&
+        directory_make(opening, datadir->cold_path) == 0 && directory_make(opening, number) == 0) {
         result = current_write(opening);
     }
-out:
     free(number);
     return result;
 }
@@ -318,29 +362,18 @@ static int tree_remove(const struct opening *opening, const char *path)
     return fail_errno(opening, "remove", path);
 }
 
+static int other_remove(const struct opening *opening, const char *path, const char *name)
+{
+    uint64_t state;
+    return state_name_parse(name, &state) && state != opening->datadir.state
+               ? tree_remove(opening, path)
+               : 0;
+}
+
 /* Removes the directories of all other states. */
 static int others_remove(const struct opening *opening, const char *directory)
 {
-    DIR *stream = opendir(directory);
-    if (stream == NULL) {
-        return fail_errno(opening, "read", directory);
-    }
-    int result = 0;
-    const struct dirent *entry;
-    while (result == 0 && (entry = readdir(stream)) != NULL) {
-        char *end;
-        errno = 0;
-        uint64_t number = strtoull(entry->d_name, &end, 10);
-        if (!isdigit((unsigned char)entry->d_name[0]) || *end != '\0' || errno != 0 ||
-            number == opening->datadir.state) {
-            continue;
-        }
-        char *path = path_make(opening, "%s/%s", directory, entry->d_name);
-        result = path != NULL ? tree_remove(opening, path) : -1;
-        free(path);
-    }
-    closedir(stream);
-    return result;
+    return directory_each(opening, directory, other_remove);
 }
 
 static int state_find(struct opening *opening)
@@ -348,7 +381,11 @@ static int state_find(struct opening *opening)
     if (current_read(opening) != 0 || state_paths_make(opening) != 0) {
         return -1;
     }
-    if (!exists(opening->datadir.cold_path)) {
+    const int has_cold = exists(opening, opening->datadir.cold_path);
+    if (has_cold < 0) {
+        return -1;
+    }
+    if (has_cold == 0) {
         return fail(opening, "%s is missing, but holds the cold values of %s: is its disk mounted?",
                     opening->datadir.cold_path, opening->directory);
     }
@@ -391,8 +428,8 @@ static int open_all(struct opening *opening, const char *cold_directory)
         lock_take(opening, directory, &datadir->lock_fd) != 0) {
         return -1;
     }
-    const bool old = exists(opening->current_path);
-    if (directory_make(opening, opening->state_directory) != 0 ||
+    const int old = exists(opening, opening->current_path);
+    if (old < 0 || directory_make(opening, opening->state_directory) != 0 ||
         directory_make(opening, opening->cold_directory) != 0 ||
         lock_take(opening, opening->cold_directory, &datadir->cold_lock_fd) != 0) {
         return -1;
@@ -476,6 +513,17 @@ int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t 
     int result = current_write(&opening);
     free(opening.current_path);
     return result;
+}
+
+int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t error_text_size)
+{
+    const struct opening opening = {.error_text = error_text, .error_text_size = error_text_size};
+    return tree_remove(&opening, datadir->history_path) == 0 &&
+                   tree_remove(&opening, datadir->log_path) == 0 &&
+                   tree_remove(&opening, datadir->identity_path) == 0 &&
+                   directory_sync(&opening, datadir->cold_directory) == 0
+               ? parent_sync(&opening, datadir->state_directory)
+               : -1;
 }
 
 static void lock_remove(const struct opening *opening, const char *directory)

@@ -2,6 +2,7 @@
  *
  *   DIR/lock                held exclusively while the node runs
  *   DIR/node                identity (src/raft)
+ *   DIR/node.wrong          the cluster knows the node with other data (src/raft)
  *   DIR/exposure            the node listens beyond loopback only with TLS (protection.h)
  *   DIR/restore             from which backup the data comes (restore.h)
  *   DIR/trace-secret        hashes the keys of the access trace (tracing.h)
@@ -62,6 +63,9 @@ void datadir_next_free(struct datadir_next *next);
  * state must be complete and durable. */
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size);
 
+/* For a node that has never been in a cluster: removes its identity, its log and its history. Returns 0, or
+ * -1 with the reason. */
+int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t error_text_size);
 /* For a directory that no node has used: removes all that these functions have made in it, and
  * closes it. */
 void datadir_discard(struct datadir *datadir);

@@ -2,6 +2,7 @@
 #include "node/protection.h"
 
 #include "base/address.h"
+#include "base/file_exists.h"
 #include "base/file_replace.h"
 #include "base/log.h"
 #include "base/source.h"
@@ -93,12 +94,16 @@ static const char *path_in(const struct config *config, const char *name, char p
     return path;
 }
 
-/* A directory with an identity, but without the file, is one of an earlier release. */
-static bool was_released_open(const struct config *config)
+/* A directory with an identity, but without the file, is one of an earlier release. 1, 0 or -1. */
+static int was_released_open(const struct config *config, char *error_text, size_t error_text_size)
 {
     char path[PATH_BYTES];
-    return access(path_in(config, "node", path), F_OK) == 0 &&
-           access(path_in(config, "exposure", path), F_OK) != 0 && errno == ENOENT;
+    int found = file_exists(path_in(config, "node", path), error_text, error_text_size);
+    if (found <= 0) {
+        return found;
+    }
+    found = file_exists(path_in(config, "exposure", path), error_text, error_text_size);
+    return found < 0 ? -1 : !found;
 }
 
 static int exposure_check(struct protection *protection, const struct config *config,
@@ -109,7 +114,11 @@ static int exposure_check(struct protection *protection, const struct config *co
     if (!open_port_find(config, &port)) {
         return 0;
     }
-    protection->was_open = was_released_open(config);
+    const int was_open = was_released_open(config, error_text, error_text_size);
+    if (was_open < 0) {
+        return -1;
+    }
+    protection->was_open = was_open;
     const char *advice = *config->tls_certificate == '\0' ? ADVICE
                          : port.side == TLS_PEERS         ? "Set tls-peers to required"
                                                           : "Set tls-clients to required";

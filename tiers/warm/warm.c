@@ -226,7 +226,8 @@ static int environment_make(const char *directory)
     if (access(path, F_OK) == 0) {
         return 0;
     }
-    if (file_unlink(AT_FDCWD, new_path) != 0 && errno != ENOENT) {
+    /* The new file must not take the place of one that could not be reached. */
+    if (errno != ENOENT || (file_unlink(AT_FDCWD, new_path) != 0 && errno != ENOENT)) {
         return errno;
     }
     MDB_env *env = NULL;
@@ -297,7 +298,7 @@ static int file_check(struct warm *warm, const char *directory, uint64_t bytes_m
     if (snprintf(path, sizeof(path), "%s/data.mdb", directory) >= (int)sizeof(path)) {
         return 0; /* environment_make reports it */
     }
-    warm->made = access(path, F_OK) != 0;
+    warm->made = access(path, F_OK) != 0 && errno == ENOENT;
     return warm_check(path, bytes_max != 0 ? bytes_max : CHECK_BYTES_MAX_DEFAULT, &warm->checked,
                       error_text, error_text_size);
 }

@@ -1,6 +1,7 @@
 /* See identity.h. */
 #include "raft/peers/identity.h"
 
+#include "base/file_exists.h"
 #include "base/file_replace.h"
 
 #include <errno.h>
@@ -165,10 +166,18 @@ int identity_open(const char *path, const char *name, struct identity *ret_ident
         return identity_create(path, *name != '\0' ? name : IDENTITY_NAME_DEFAULT, ret_identity,
                                error_text, error_text_size);
     }
+    FILE *in = fopen(path, "re");
+    if (in == NULL) {
+        return file_explain("read", path, error_text, error_text_size);
+    }
     json_error_t error;
-    json_t *object = json_load_file(path, 0, &error);
+    json_t *object = json_loadf(in, 0, &error);
     if (object == NULL) {
-        snprintf(error_text, error_text_size, "%s: %s", path, error.text);
+        snprintf(error_text, error_text_size, "%s: %s", path,
+                 ferror(in) ? strerror(errno) : error.text);
+    }
+    fclose(in);
+    if (object == NULL) {
         return -1;
     }
     struct identity identity;

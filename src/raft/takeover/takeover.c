@@ -8,6 +8,7 @@
  *   5. The former log is removed. */
 #include "raft/takeover/takeover.h"
 
+#include "base/file_exists.h"
 #include "base/log.h"
 #include "raft/backend.h"
 #include "raft/driver/driver.h"
@@ -185,11 +186,6 @@ static int former_write(struct backend *backend, const struct former *former,
 
 /* ---- Folders ---- */
 
-static bool exists(const char *path)
-{
-    return access(path, F_OK) == 0;
-}
-
 /* Removes a folder that has files only. */
 static int folder_remove(const char *path)
 {
@@ -260,8 +256,13 @@ int takeover_write(const char *former_path, const char *directory, const struct 
                    raft_index applied, uint64_t cache_bytes, char *error_text,
                    size_t error_text_size)
 {
-    if (!exists(former_path) || exists(directory)) {
-        return 0;
+    int found = file_exists(former_path, error_text, error_text_size);
+    if (found <= 0) {
+        return found;
+    }
+    found = file_exists(directory, error_text, error_text_size);
+    if (found != 0) {
+        return found < 0 ? -1 : 0;
     }
     unsigned repaired = 0;
     if (segments_repair(former_path, &repaired, error_text, error_text_size) != 0) {
@@ -287,13 +288,18 @@ int takeover_write(const char *former_path, const char *directory, const struct 
 int takeover_finish(const char *former_path, const char *directory, char *error_text,
                     size_t error_text_size)
 {
-    if (!exists(former_path)) {
-        return 0;
+    int found = file_exists(former_path, error_text, error_text_size);
+    if (found <= 0) {
+        return found;
+    }
+    found = file_exists(directory, error_text, error_text_size);
+    if (found < 0) {
+        return -1;
     }
     char new_path[PATH_BYTES];
     new_path_of(directory, new_path);
     /* A start that was killed may have left a new name that is not durable yet. */
-    if ((!exists(directory) && rename(new_path, directory) != 0) || parent_sync(directory) != 0) {
+    if ((found == 0 && rename(new_path, directory) != 0) || parent_sync(directory) != 0) {
         snprintf(error_text, error_text_size, "%s: %s", directory, strerror(errno));
         return -1;
     }

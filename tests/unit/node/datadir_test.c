@@ -105,6 +105,39 @@ static void a_cold_directory_serves_one_data_directory_only(void **unused)
     assert_refused(cold, "belongs to another data directory");
 }
 
+/* Its data directory may only be on a disk that is not mounted. */
+static void a_new_directory_leaves_the_cold_files_of_any_state_alone(void **unused)
+{
+    static const char *const folders[] = {"2", "history"};
+    char path[2 * PATH_BYTES];
+    assert_int_equal(mkdir(cold, 0700), 0);
+    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
+        snprintf(path, sizeof(path), "%s/%s", cold, folders[i]);
+        assert_int_equal(mkdir(path, 0700), 0);
+        snprintf(path, sizeof(path), "%s/%s/file", cold, folders[i]);
+        whole_file_write_text(path, "");
+        assert_refused(cold, "Is its disk mounted? If that data is lost or given up, empty");
+        assert_int_equal(unlink(path), 0);
+    }
+    struct datadir datadir = open_datadir(cold);
+    datadir_close(&datadir);
+}
+
+/* A link to itself stands for every error but that of an absent file: root is refused no access. */
+static void a_file_that_cannot_be_reached_is_not_taken_for_absent(void **unused)
+{
+    char path[2 * PATH_BYTES];
+    struct datadir datadir = open_datadir(cold);
+    assert_int_equal(rmdir(datadir.cold_path), 0);
+    assert_int_equal(symlink("1", datadir.cold_path), 0);
+    datadir_close(&datadir);
+    assert_refused(cold, strerror(ELOOP));
+    snprintf(path, sizeof(path), "%s/state/CURRENT", data);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(symlink("CURRENT", path), 0);
+    assert_refused("", strerror(ELOOP));
+}
+
 static void a_state_without_its_cold_directory_is_refused(void **unused)
 {
     struct datadir datadir = open_datadir(cold);
@@ -380,6 +413,8 @@ int main(void)
         TEST(opening_again_finds_the_same_state),
         TEST(a_directory_in_use_is_refused_until_it_is_closed),
         TEST(a_cold_directory_serves_one_data_directory_only),
+        TEST(a_new_directory_leaves_the_cold_files_of_any_state_alone),
+        TEST(a_file_that_cannot_be_reached_is_not_taken_for_absent),
         TEST(a_state_without_its_cold_directory_is_refused),
         TEST(what_else_is_in_the_directory_does_not_matter),
         TEST(a_start_that_was_interrupted_is_repeated),
