@@ -124,6 +124,13 @@ void backup_reader_former(struct backup_reader *reader)
     reader->parts++;
 }
 
+int backup_reader_finish(struct backup_reader *reader)
+{
+    char more;
+    const ssize_t n = bytes_read(reader->fd, &more, 1);
+    return n == 0 ? 0 : n < 0 ? fail_errno(reader) : fail(reader, "has something behind its end");
+}
+
 int backup_reader_source(void *context, void *bytes, size_t n)
 {
     struct backup_reader *reader = context;

@@ -30,6 +30,8 @@ void backup_reader_close(struct backup_reader *reader);
 int backup_reader_next(struct backup_reader *reader);
 /* Once the state has ended: goes on with the former keys, if head.as_of says that there are any. */
 void backup_reader_former(struct backup_reader *reader);
+/* Once the backup has ended: 0 if the file ends there, too; or -1: see error_text. */
+int backup_reader_finish(struct backup_reader *reader);
 /* For tiers_checkpoint_install. `context` is the reader. 0, or BACKUP_READER_FAILED: see error_text. */
 #define BACKUP_READER_FAILED -1000
 int backup_reader_source(void *context, void *bytes, size_t n);

@@ -404,11 +404,7 @@ static int backup_check(const struct cli *cli, const char *path)
         parts_check(&reader);
     }
     uint64_t revision = reader.head.as_of != 0 ? reader.head.as_of : reader.head.revision;
-    char more;
-    if (reader.ended && read(fd, &more, 1) == 1) {
-        reader.ended = false;
-        snprintf(reader.error_text, sizeof(reader.error_text), "has something behind its end");
-    }
+    reader.ended = reader.ended && backup_reader_finish(&reader) == 0;
     if (!reader.ended) {
         fprintf(stderr, "tierkv: %s %s\n", is_input ? "standard input" : path, reader.error_text);
     } else if (cli->json) {
