@@ -215,6 +215,14 @@ uint64_t tiers_revision_next(struct tiers *tiers)
     return ++tiers->applying.revision;
 }
 
+void tiers_revision_skip(struct tiers *tiers, uint64_t revision)
+{
+    assert(tiers->apply_group);
+    if (revision > tiers->applying.revision) {
+        tiers->applying.revision = revision;
+    }
+}
+
 /* `counts`: the key keeps its creation, and `meta` gets its next version. */
 static int record_put(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                       const void *value, size_t value_len, struct tiers_meta meta,

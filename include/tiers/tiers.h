@@ -267,6 +267,8 @@ void tiers_apply_end(struct tiers *tiers);
 
 /* Takes the next revision of the store. Only inside a group. */
 uint64_t tiers_revision_next(struct tiers *tiers);
+/* Takes all revisions up to this one at once; none if it was taken already. Only inside a group. */
+void tiers_revision_skip(struct tiers *tiers, uint64_t revision);
 
 /* Creates or replaces a key. Only inside a group. `revision` comes from tiers_revision_next;
  * several keys may share one, and then count as one change. Key and value are copied.
