@@ -65,7 +65,7 @@ struct node {
     struct protection protection;
     struct datadir datadir;
     bool datadir_opened;
-    bool restored; /* This process has looked after the setting `restore` */
+    bool restored; /* This process has looked after the setting `restore`, and need not again */
     uint64_t restored_cluster_id;
     struct access_trace *trace; /* Stays open while the node starts anew; NULL: there is none */
     struct storage storage;
@@ -149,15 +149,14 @@ static int directory_open(struct node *node)
         return fail_start("security not set up", error_text);
     }
     if (*config->restore != '\0' && !node->restored &&
-        restore_run(config->restore, config->data_dir, config->cold_dir, error_text,
-                    sizeof(error_text)) != 0) {
+        restore_run(config, node->joining.founds, error_text, sizeof(error_text)) != 0) {
         return fail_start("backup not restored", error_text);
     }
-    node->restored = true;
     if (restore_source(config->data_dir, &node->restored_cluster_id, error_text,
                        sizeof(error_text)) != 0) {
         return fail_start("data directory not opened", error_text);
     }
+    node->restored = node->restored_cluster_id != 0;
     if (datadir_open(config->data_dir, config->cold_dir, &node->datadir, error_text,
                      sizeof(error_text)) != 0) {
         return fail_start("data directory not opened", error_text);
@@ -306,11 +305,11 @@ static unsigned http_loops(const struct node *node)
     return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
 }
 
-static bool member_runs(void *context, const char *address, uint64_t incarnation,
-                        uint64_t cluster_id)
+static bool member_runs(void *context, const char *http_address, const char *raft_address,
+                        uint64_t incarnation, uint64_t cluster_id)
 {
     struct node *node = context;
-    return joining_member_runs(&node->joining, address, incarnation, cluster_id);
+    return joining_member_runs(&node->joining, http_address, raft_address, incarnation, cluster_id);
 }
 
 static int replica_open(struct node *node)
@@ -370,6 +369,7 @@ static int replica_open(struct node *node)
     }
     listeners_close(&node->addresses.raft.reserved);
     storage_lead_to(&node->storage, node->replica);
+    joining_await_objection(&node->joining, node->replica);
     return 0;
 }
 
@@ -388,9 +388,10 @@ static int http_open(struct node *node)
 {
     const struct config *config = &node->config;
     char error_text[ERROR_TEXT_BYTES] = "";
+    const bool serves = !replica_has_wrong_data(node->replica);
     const struct http_server_options options = {
         .listen = node->addresses.http.listen,
-        .etcd_listen = node->addresses.etcd.listen,
+        .etcd_listen = serves ? node->addresses.etcd.listen : "",
         .second_listen = node->addresses.consul.listen,
         .loops = http_loops(node),
         .connections_max = node->connections_max,
@@ -409,7 +410,7 @@ static int http_open(struct node *node)
         .allowed_hosts = config->http_allowed_hosts,
         .address = node->addresses.http_told,
         .etcd_address = node->addresses.etcd_told,
-        .api = &api_routes,
+        .api = serves ? &api_routes : &api_probes,
         .grpc_api = &etcd_rpc,
         .tls = node->protection.tls,
         .handshakes_per_second_max = (uint32_t)config->handshakes_per_second_max,
@@ -430,10 +431,10 @@ static int http_open(struct node *node)
         return fail_start("clients cannot be served", error_text);
     }
     addresses_release(&node->addresses);
-    if (*node->addresses.etcd.listen != '\0') {
+    if (serves && *node->addresses.etcd.listen != '\0') {
         log_info("clients of etcd are served", LOG_TEXT("etcd", node->addresses.etcd.listen));
     }
-    if (*node->addresses.consul.listen != '\0') {
+    if (serves && *node->addresses.consul.listen != '\0') {
         log_info("clients of Consul are served", LOG_TEXT("consul", node->addresses.consul.listen));
     }
     return 0;
@@ -464,8 +465,13 @@ static int node_open(struct node *node)
     memory_share(node);
     if (figures_read(node) != 0 || descriptors_open(node) != 0 || directory_open(node) != 0 ||
         ports_open(node) != 0 || trace_open(node) != 0 || tiers_open_by_settings(node) != 0 ||
-        replica_open(node) != 0 || backups_open_for(node) != 0 || http_open(node) != 0 ||
-        dns_open(node) != 0 || joining_open(node) != 0) {
+        replica_open(node) != 0 || backups_open_for(node) != 0 || http_open(node) != 0) {
+        return -1;
+    }
+    if (replica_has_wrong_data(node->replica)) {
+        return 0;
+    }
+    if (dns_open(node) != 0 || joining_open(node) != 0) {
         return -1;
     }
     log_info("ready", LOG_TEXT("http", node->addresses.http.listen),

@@ -198,3 +198,22 @@ const struct http_api api_routes = {.rights = rights_of,
                                     .answer = path_answer,
                                     .answer_read = value_answer,
                                     .answer_error = error_answer};
+
+static void probe_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
+    static const char *const probes[] = {"/livez", "/readyz", "/status", "/metrics"};
+    for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]); i++) {
+        if (h2o_memis(path, length, probes[i], strlen(probes[i]))) {
+            path_answer(req, loop, path, length);
+            return;
+        }
+    }
+    respond_unavailable(req, loop, "no_leader",
+                        replica_obstacle_sentence(REPLICA_OBSTACLE_WRONG_DATA),
+                        OUTCOME_NOT_APPLIED);
+}
+
+const struct http_api api_probes = {.rights = rights_of,
+                                    .answer = probe_answer,
+                                    .answer_read = value_answer,
+                                    .answer_error = error_answer};

@@ -5,5 +5,7 @@
 struct http_api;
 
 extern const struct http_api api_routes;
+/* For a node with wrong data: only the paths that tell how it is. All others get 503. */
+extern const struct http_api api_probes;
 
 #endif

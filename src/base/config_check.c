@@ -121,7 +121,7 @@ static int join_check(struct config_objection *objection, const struct config *c
 
 static int restore_check(struct config_objection *objection, const struct config *config)
 {
-    return *config->restore != '\0' && *config->join != '\0'
+    return *config->restore != '\0' && *config->join != '\0' && *config->initial_cluster == '\0'
                ? refuse(objection, CONFIG_SETTING_restore,
                         "founds a new cluster, and join enters another one: give only one of them")
                : 0;

@@ -146,8 +146,9 @@
       "Use it only if the majority is lost for good, or to restore a backup.")                     \
     X(text, restore, "", 0, 4096, CLUSTER, MAIN,                                                   \
       "Backup from which this node founds a new cluster; - reads standard input.",                 \
-      "Use it with an empty data directory. Once the backup is restored, the setting has no "      \
-      "effect: remove it.")                                                                        \
+      "Use it with data-dir and cold-dir empty. With initial-cluster only the first node "         \
+      "restores. "                                                                                 \
+      "Afterwards the setting has no effect: remove it.")                                          \
     X(ms, backup_keep, "5m", 0, 86400000, CLUSTER, MORE,                                           \
       "Time for which the snapshot of an interrupted backup is kept, so that it can go on.",       \
       "Raise it if connections to the machine that stores the backups fail for longer.")           \

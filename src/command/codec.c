@@ -77,7 +77,7 @@ static bool op_of_id(enum command_type type, const struct command_op *op)
     case COMMAND_MEMBER_SET:
         return op->flags == 0 && op->expires_ms == 0;
     case COMMAND_CLUSTER_RESET:
-        return op->flags == 0 && op->expires_ms == 0 && op->value_len == COMMAND_ID_BYTES &&
+        return op->expires_ms == 0 && op->value_len == COMMAND_ID_BYTES &&
                command_id_decode(op->value) != 0;
     default:
         return op_bare(op);

@@ -35,7 +35,8 @@
  *   MEMBER_SET       put         member's Raft id   member's JSON text; see member.h
  *   MEMBER_REMOVE    delete      member's Raft id   -
  *   CLUSTER_INIT     put         cluster id         -
- *   CLUSTER_RESET    put         new cluster id     Raft id of the member that stays, big-endian
+ *   CLUSTER_RESET    put         new cluster id     Raft id of the member that stays, big-endian; from
+ *                                                   level 2 on, the last revision to leave out
  *   LEVEL            put         level              -
  *   LEASE_SET        put         lease              the owner's text; ttl in ms; enum command_lease
  *   LEASE_END        delete      lease              -

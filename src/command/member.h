@@ -29,8 +29,8 @@ bool command_member_equal(const struct command_member *a, const struct command_m
 void *command_member_set(const struct command_member *member, uint64_t time_ms, size_t *ret_bytes);
 void *command_member_remove(uint64_t raft_id, uint64_t time_ms, size_t *ret_bytes);
 void *command_cluster_init(uint64_t cluster_id, uint64_t time_ms, size_t *ret_bytes);
-void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t time_ms,
-                            size_t *ret_bytes);
+void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t leap_last,
+                            uint64_t time_ms, size_t *ret_bytes);
 
 void *command_level(uint64_t level, uint64_t time_ms, size_t *ret_bytes);
 

@@ -109,8 +109,7 @@ static enum survey_result cluster_survey(struct joiner *joiner, bool founding)
 {
     const struct joiner_options *options = &joiner->options;
     const struct survey_options survey_options = {.asker = options->asker,
-                                                  .endpoints = founding ? options->initial_cluster
-                                                                        : options->endpoints,
+                                                  .endpoints = options->endpoints,
                                                   .founding = founding,
                                                   .http_address = options->node.http_address,
                                                   .incarnation = options->node.incarnation,

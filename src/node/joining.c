@@ -9,12 +9,15 @@
 #include "tierkv/client.h"
 #include "tierkv/version.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
 #define NEIGHBOUR_TIMEOUT_MS 2000
 /* After this time without a word from the leader, it may be out of reach for good. */
 #define LEADER_SILENT_MS 3000
+/* A leader calls an absent member with each heartbeat, but no more often than this. */
+#define RECALL_MS 100
 
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
@@ -34,8 +37,16 @@ bool joining_bootstraps(const struct joining *joining)
            (*config->join == '\0' && *config->initial_cluster == '\0' && !config->observer);
 }
 
-bool joining_member_runs(struct joining *joining, const char *http_address, uint64_t incarnation,
-                         uint64_t cluster_id)
+void joining_await_objection(const struct joining *joining, const struct replica *replica)
+{
+    if (joining_bootstraps(joining) && !replica_was_member(replica)) {
+        const uint64_t heartbeat_ms = joining->config->heartbeat;
+        poll(NULL, 0, (int)(heartbeat_ms > RECALL_MS ? heartbeat_ms : RECALL_MS) + RECALL_MS / 2);
+    }
+}
+
+bool joining_member_runs(struct joining *joining, const char *http_address,
+                         const char *raft_address, uint64_t incarnation, uint64_t cluster_id)
 {
     struct neighbour neighbour;
     const enum asker_result result =
@@ -44,20 +55,23 @@ bool joining_member_runs(struct joining *joining, const char *http_address, uint
     if (result == ASKER_BARRED) {
         return cluster_id != UINT64_MAX;
     }
-    return result == ASKER_ANSWERED && ((cluster_id != 0 && neighbour.cluster_id == cluster_id) ||
-                                        (incarnation != 0 && neighbour.incarnation == incarnation));
+    if (result != ASKER_ANSWERED) {
+        return raft_address != NULL && neighbour_listens(raft_address);
+    }
+    return (cluster_id != 0 && neighbour.cluster_id == cluster_id) ||
+           (incarnation != 0 && neighbour.incarnation == incarnation);
 }
 
 /* Collects the addresses to ask, separated by commas: the nodes in the settings, and the other
- * members as this node last knew them. */
+ * members as this node last knew them. The founder comes first. */
 static void endpoints_collect(void *context, char *ret_text, size_t size)
 {
     const struct joining *joining = context;
     const struct config *config = joining->config;
     const bool both = *config->join != '\0' && *config->initial_cluster != '\0';
     struct replica_status status;
-    size_t used = (size_t)snprintf(ret_text, size, "%s%s%s", config->join, both ? "," : "",
-                                   config->initial_cluster);
+    size_t used = (size_t)snprintf(ret_text, size, "%s%s%s", config->initial_cluster,
+                                   both ? "," : "", config->join);
     replica_status(joining->replica, &status);
     for (size_t i = 0; i < status.n_members && used < size; i++) {
         const struct replica_member *member = &status.members[i];
@@ -154,13 +168,14 @@ static void removal_found(void *context)
 
 static void copy_found(void *context, const char *address)
 {
-    (void)context;
+    const struct joining *joining = context;
     char reason[512];
     snprintf(
         reason, sizeof(reason),
         "the node at %s has the same identity: one of the two runs with a copy of the other's data "
-        "directory. This node stops. Start it with an empty data directory and another --node-id",
+        "directory. Start this node with another --node-id, and with data-dir and cold-dir empty",
         address);
+    replica_wrong_data_found(joining->replica, reason);
     service_fail("raft", reason);
 }
 

@@ -28,9 +28,12 @@ struct joining {
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls);
 /* Whether a replica with a new directory begins as a cluster of one. */
 bool joining_bootstraps(const struct joining *joining);
+/* Call this before clients are served. A node that founds a cluster may be a member
+ * that lost its disk. It waits here for as long as a leader takes to call it, which ends the process. */
+void joining_await_objection(const struct joining *joining, const struct replica *replica);
 /* For replica_options.member_runs. */
-bool joining_member_runs(struct joining *joining, const char *http_address, uint64_t incarnation,
-                         uint64_t cluster_id);
+bool joining_member_runs(struct joining *joining, const char *http_address,
+                         const char *raft_address, uint64_t incarnation, uint64_t cluster_id);
 
 /* Starts a thread that does what this node needs to be a member. Borrows the addresses. Returns 0,
  * or -1 with one line. */

@@ -1,12 +1,18 @@
 /* See neighbour.h. Any thread. */
 #include "node/neighbour.h"
 
+#include "base/address.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>
+#include <netdb.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define LISTENS_SECONDS 1
 
 static uint64_t status_hex_get(const json_t *status, const char *name)
 {
@@ -55,6 +61,38 @@ enum asker_result neighbour_ask(struct asker *asker, const char *address, uint32
     free(text);
     tierkv_client_close(client);
     return result;
+}
+
+static bool connection_is_kept(const struct addrinfo *address)
+{
+    const struct timeval timeout = {.tv_sec = LISTENS_SECONDS};
+    struct pollfd closed = {.fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0),
+                            .events = POLLIN};
+    if (closed.fd < 0) {
+        return false;
+    }
+    setsockopt(closed.fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
+    const bool is_kept = connect(closed.fd, address->ai_addr, address->ai_addrlen) == 0 &&
+                         poll(&closed, 1, LISTENS_SECONDS * 1000) <= 0;
+    close(closed.fd);
+    return is_kept;
+}
+
+bool neighbour_listens(const char *raft_address)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+    struct address address;
+    if (!address_parse(raft_address, &address) ||
+        getaddrinfo(address.host, strrchr(raft_address, ':') + 1, &hints, &found) != 0) {
+        return false;
+    }
+    bool listens = false;
+    for (const struct addrinfo *at = found; at != NULL && !listens; at = at->ai_next) {
+        listens = connection_is_kept(at);
+    }
+    freeaddrinfo(found);
+    return listens;
 }
 
 bool neighbour_list_next(const char **list, char *ret_address, size_t size)

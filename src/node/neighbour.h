@@ -23,6 +23,10 @@ struct neighbour {
 enum asker_result neighbour_ask(struct asker *asker, const char *address, uint32_t timeout_ms,
                                 struct neighbour *ret_neighbour);
 
+/* Whether a process takes connections at this address for peers, and keeps them. A proxy with nobody behind it
+ * closes them. Blocks for at most two seconds for each address of the host. */
+bool neighbour_listens(const char *raft_address);
+
 /* Takes the next address from a list that is separated by commas. Returns false if there is none,
  * or if it is too long. */
 bool neighbour_list_next(const char **list, char *ret_address, size_t size);

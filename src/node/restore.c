@@ -4,11 +4,12 @@
 
 #include "backup/reader.h"
 #include "base/clock.h"
-#include "base/file_replace.h"
+#include "base/file_exists.h"
 #include "base/log.h"
 #include "base/service.h"
 #include "base/signals.h"
 #include "node/datadir.h"
+#include "node/restore_mark.h"
 #include "storage/leap.h"
 #include "storage/rewind.h"
 #include "tiers/checkpoint.h"
@@ -21,19 +22,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define TELL_MS 10000
-/* Revisions that are left out, for each millisecond since the backup */
-#define LEAP_PER_MS 100
-#define LEAP_MIN    1000000 /* The clocks may differ */
-#define LEAP_MAX    100000000
 /* Outside the engine's codes. */
 #define SOURCE_STOPPED -1001
 
 struct restore {
     const char *file; /* For messages */
+    const char *data_dir, *cold_dir;
+    struct restore_mark mark; /* As it was found */
+    bool founds;              /* See restore_run */
     struct backup_reader reader;
     uint64_t told_ms;
     char *former; /* Key and value that are being read */
@@ -53,66 +52,27 @@ __attribute__((format(printf, 2, 3))) static int fail(const struct restore *rest
 
 /* ---- DIR/restore ---- */
 
-enum phase { PHASE_NONE, PHASE_BEGUN, PHASE_DONE };
-
-struct mark {
-    enum phase phase;
-    uint64_t id, cluster_id; /* Of the backup */
-};
-
-#define MARK_BEGINNING  "tierkv-restore 1"
-#define MARK_PATH_BYTES 4200
-
-static bool mark_path(const char *data_dir, char path[MARK_PATH_BYTES])
+static int mark_write(const struct restore *restore, enum restore_phase phase)
 {
-    const int room = MARK_PATH_BYTES - (int)sizeof(".new");
-    return snprintf(path, (size_t)room, "%s/restore", data_dir) < room;
-}
-
-static int mark_write(const struct restore *restore, const char *path, enum phase phase)
-{
-    char text[128];
-    int n = snprintf(text, sizeof(text), MARK_BEGINNING "\n%s\n%016" PRIx64 "\n%016" PRIx64 "\n",
-                     phase == PHASE_DONE ? "done" : "begun", restore->reader.head.id,
-                     restore->reader.head.cluster_id);
-    return file_replace(path, text, (size_t)n) == 0
-               ? 0
-               : fail(restore, "cannot write %s: %s", path, strerror(errno));
-}
-
-/* A mark that cannot be read counts as begun: nothing starts on a state of which too little is
- * known. */
-static struct mark mark_read(const char *path)
-{
-    struct mark mark = {.phase = PHASE_BEGUN};
-    char phase[8] = "";
-    FILE *in = fopen(path, "re");
-    if (in == NULL) {
-        return (struct mark){.phase =
-                                 errno == ENOENT || errno == ENOTDIR ? PHASE_NONE : PHASE_BEGUN};
-    }
-    if (fscanf(in, MARK_BEGINNING " %7s %16" SCNx64 " %16" SCNx64, phase, &mark.id,
-               &mark.cluster_id) == 3 &&
-        strcmp(phase, "done") == 0) {
-        mark.phase = PHASE_DONE;
-    }
-    fclose(in);
-    return mark;
+    const struct backup_head *head = &restore->reader.head;
+    const struct restore_mark mark = {
+        .phase = phase, .id = head->id, .cluster_id = head->cluster_id};
+    return restore_mark_write(restore->data_dir, &mark, restore->error_text,
+                              restore->error_text_size);
 }
 
 int restore_source(const char *data_dir, uint64_t *ret_cluster_id, char *error_text,
                    size_t error_text_size)
 {
-    char path[MARK_PATH_BYTES];
-    struct mark mark = {.phase = PHASE_NONE};
-    if (mark_path(data_dir, path)) {
-        mark = mark_read(path);
+    struct restore_mark mark;
+    if (restore_mark_read(data_dir, &mark, error_text, error_text_size) != 0) {
+        return -1;
     }
-    if (mark.phase == PHASE_BEGUN) {
+    if (mark.phase == RESTORE_BEGUN) {
         snprintf(
             error_text, error_text_size,
             "%s has a part of a backup: its restore was interrupted. Start with --restore again, "
-            "or remove the directory",
+            "or empty data-dir and cold-dir",
             data_dir);
         return -1;
     }
@@ -214,17 +174,10 @@ static int state_rewind(struct restore *restore, const struct datadir_next *next
                : fail(restore, "%s cannot be restored: %s", restore->file, tiers_strerror(error));
 }
 
-/* Clients may know revisions that the old cluster gave after the backup. If the new one gave them again, to
- * other changes, a watch after such a revision would miss changes, and an old ETag could match. */
+/* The history then begins after every revision that clients may know. */
 static int state_leap(struct restore *restore, const struct datadir_next *next)
 {
-    const uint64_t made_ms = restore->reader.head.time_ms, now_ms = (uint64_t)time(NULL) * 1000;
-    uint64_t revisions = LEAP_MIN;
-    if (now_ms > made_ms + LEAP_MIN / LEAP_PER_MS) {
-        uint64_t age_ms = now_ms - made_ms;
-        revisions = age_ms < LEAP_MAX / LEAP_PER_MS ? age_ms * LEAP_PER_MS : LEAP_MAX;
-    }
-    int error = storage_leap(next->warm_path, next->cold_path, revisions);
+    int error = storage_leap(next->warm_path, next->cold_path, restore->reader.head.revision);
     return error == 0
                ? 0
                : fail(restore, "%s cannot be restored: %s", restore->file, tiers_strerror(error));
@@ -238,6 +191,9 @@ static int state_restore(struct restore *restore, const struct datadir *datadir)
     }
     int rv = state_install(restore, &next);
     rv = rv == 0 ? state_rewind(restore, &next) : rv;
+    if (rv == 0 && backup_reader_finish(&restore->reader) != 0) {
+        rv = fail(restore, "%s %s", restore->file, restore->reader.error_text);
+    }
     rv = rv == 0 ? state_leap(restore, &next) : rv;
     free(restore->former);
     datadir_next_free(&next);
@@ -247,118 +203,172 @@ static int state_restore(struct restore *restore, const struct datadir *datadir)
 
 /* ---- The directory ---- */
 
-static bool exists(const char *path)
+static bool is_absent(const char *path)
 {
-    return *path != '\0' && access(path, F_OK) == 0;
+    return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-static int directory_restore(struct restore *restore, const char *data_dir, const char *cold_dir)
+/* Refuses a directory that a node has used. One that waited to found the cluster has only run empty. */
+static int directory_check(const struct restore *restore, const struct datadir *datadir)
 {
-    struct datadir datadir;
-    char mark[MARK_PATH_BYTES];
-    const bool had_data_dir = exists(data_dir), had_cold_dir = exists(cold_dir);
-    if (!mark_path(data_dir, mark)) {
-        return fail(restore, "the path of the data directory is too long");
-    }
-    if (datadir_open(data_dir, cold_dir, &datadir, restore->error_text, restore->error_text_size) !=
-        0) {
+    const char *const paths[] = {datadir->identity_path, datadir->log_path,
+                                 datadir->former_log_path};
+    struct restore_mark mark; /* Again, since the lock is held only now */
+    if (restore_mark_read(restore->data_dir, &mark, restore->error_text,
+                          restore->error_text_size) != 0) {
         return -1;
     }
-    if (exists(datadir.identity_path) || exists(datadir.log_path) ||
-        exists(datadir.former_log_path)) {
+    if (mark.phase == RESTORE_BEGUN || restore->founds) {
+        return 0;
+    }
+    int found = 0;
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && found == 0; i++) {
+        found = file_exists(paths[i], restore->error_text, restore->error_text_size);
+    }
+    return found <= 0
+               ? found
+               : fail(restore,
+                      "%s belongs to a node already: start without --restore, or restore into "
+                      "another data-dir and cold-dir",
+                      restore->data_dir);
+}
+
+static int directory_open(const struct restore *restore, struct datadir *ret_datadir)
+{
+    if (datadir_open(restore->data_dir, restore->cold_dir, ret_datadir, restore->error_text,
+                     restore->error_text_size) != 0) {
+        return -1;
+    }
+    if (directory_check(restore, ret_datadir) != 0) {
+        datadir_close(ret_datadir);
+        return -1;
+    }
+    return 0;
+}
+
+static int directory_restore(struct restore *restore)
+{
+    struct datadir datadir;
+    const bool makes_data_dir = is_absent(restore->data_dir);
+    const bool makes_cold_dir = *restore->cold_dir == '\0' || is_absent(restore->cold_dir);
+    if (directory_open(restore, &datadir) != 0) {
+        return -1;
+    }
+    if (restore->founds &&
+        datadir_node_remove(&datadir, restore->error_text, restore->error_text_size) != 0) {
         datadir_close(&datadir);
-        return fail(
-            restore,
-            "%s belongs to a node already: restore into an empty directory, or start without "
-            "--restore",
-            data_dir);
+        return -1;
     }
-    int rv = mark_write(restore, mark, PHASE_BEGUN);
-    if (rv == 0) {
-        rv = state_restore(restore, &datadir);
-    }
-    if (rv == 0) {
-        rv = mark_write(restore, mark, PHASE_DONE);
-    }
-    if (rv == 0) {
+    if (mark_write(restore, RESTORE_BEGUN) == 0 && state_restore(restore, &datadir) == 0 &&
+        mark_write(restore, RESTORE_DONE) == 0) {
         datadir_close(&datadir);
         return 0;
     }
     char *cold = strdup(datadir.cold_directory);
     datadir_discard(&datadir);
-    unlink(mark);
-    snprintf(mark + strlen(mark), sizeof(".new"), ".new"); /* file_replace may have left it */
-    unlink(mark);
-    if (cold != NULL && (*cold_dir == '\0' || !had_cold_dir)) {
+    restore_mark_remove(restore->data_dir);
+    if (cold != NULL && makes_cold_dir) {
         rmdir(cold);
     }
-    if (!had_data_dir) {
-        rmdir(data_dir);
+    if (makes_data_dir) {
+        rmdir(restore->data_dir);
     }
     free(cold);
-    return rv;
+    return -1;
+}
+
+/* Lets the node start empty, and find out whether it is the one that founds the cluster. */
+static int directory_wait(const struct restore *restore)
+{
+    struct datadir datadir;
+    if (restore->mark.phase == RESTORE_BEGUN) {
+        if (directory_open(restore, &datadir) != 0) {
+            return -1;
+        }
+        if (datadir_node_remove(&datadir, restore->error_text, restore->error_text_size) != 0) {
+            datadir_close(&datadir);
+            return -1;
+        }
+        datadir_discard(&datadir);
+    }
+    if (restore->mark.phase != RESTORE_WAITS) {
+        if (directory_open(restore, &datadir) != 0) {
+            return -1;
+        }
+        const int rv = mark_write(restore, RESTORE_WAITS);
+        datadir_close(&datadir);
+        if (rv != 0) {
+            return -1;
+        }
+    }
+    log_info("restore is left to the node that founds the cluster of initial_cluster",
+             LOG_TEXT("file", restore->file));
+    return 0;
 }
 
 /* ---- The file ---- */
 
-/* 1: the directory comes from this backup. 0: it comes from none. -1: from another one. */
-static int looks_restored(struct restore *restore, const char *data_dir, bool readable)
+static void ignoring_tell(const struct restore *restore)
 {
-    char path[MARK_PATH_BYTES];
-    if (!mark_path(data_dir, path)) {
-        return 0;
-    }
-    const struct mark mark = mark_read(path);
-    if (mark.phase != PHASE_DONE) {
-        return 0;
-    }
-    if (readable && restore->reader.head.id != mark.id) {
-        return fail(
-            restore,
-            "%s comes from another backup than %s: restore into an empty directory, or start "
-            "without --restore",
-            data_dir, restore->file);
-    }
     log_warning("restore is ignored: the data directory comes from this backup already",
                 LOG_TEXT("file", restore->file), LOG_TEXT("remedy", "remove the setting"));
-    return 1;
 }
 
-int restore_run(const char *file, const char *data_dir, const char *cold_dir, char *error_text,
-                size_t error_text_size)
+static int file_restore(struct restore *restore, int fd)
 {
-    const bool is_input = strcmp(file, "-") == 0;
-    struct restore restore = {.file = is_input ? "standard input" : file,
+    const struct backup_head *head = &restore->reader.head;
+    if (backup_reader_open(&restore->reader, fd) != 0) {
+        return fail(restore, "%s %s", restore->file, restore->reader.error_text);
+    }
+    if (restore->mark.phase == RESTORE_DONE && head->id != restore->mark.id) {
+        return fail(
+            restore,
+            "%s comes from another backup than %s: start without --restore, or restore into "
+            "another data-dir and cold-dir",
+            restore->data_dir, restore->file);
+    }
+    if (restore->mark.phase == RESTORE_DONE) {
+        ignoring_tell(restore);
+        return 0;
+    }
+    if (directory_restore(restore) != 0) {
+        return -1;
+    }
+    log_info("backup restored", LOG_TEXT("file", restore->file),
+             LOG_U64("revision", head->revision), LOG_U64("as_of", head->as_of),
+             LOG_TEXT("made_by", head->node));
+    return 0;
+}
+
+int restore_run(const struct config *config, bool founds, char *error_text, size_t error_text_size)
+{
+    const bool is_input = strcmp(config->restore, "-") == 0;
+    struct restore restore = {.file = is_input ? "standard input" : config->restore,
+                              .data_dir = config->data_dir,
+                              .cold_dir = config->cold_dir,
+                              .founds = founds,
                               .error_text = error_text,
                               .error_text_size = error_text_size};
-    int fd = is_input ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC);
-    int rv = 0;
+    if (restore_mark_read(config->data_dir, &restore.mark, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    const bool is_done = restore.mark.phase == RESTORE_DONE;
+    if (!is_done && !founds && *config->initial_cluster != '\0') {
+        return directory_wait(&restore);
+    }
+    const int fd = is_input ? STDIN_FILENO : open(config->restore, O_RDONLY | O_CLOEXEC);
     /* The backup may have gone since it was restored. */
-    if (is_input || fd < 0) {
-        int cause = errno;
-        rv = looks_restored(&restore, data_dir, false);
-        if (rv == 0 && fd < 0) {
-            rv = fail(&restore, "%s cannot be read: %s", file, strerror(cause));
-        }
+    if (is_done && (is_input || fd < 0)) {
+        ignoring_tell(&restore);
+        return 0;
     }
-    if (rv == 0 && backup_reader_open(&restore.reader, fd) != 0) {
-        rv = fail(&restore, "%s %s", restore.file, restore.reader.error_text);
+    if (fd < 0) {
+        return fail(&restore, "%s cannot be read: %s", restore.file, strerror(errno));
     }
-    if (rv == 0 && !is_input) {
-        rv = looks_restored(&restore, data_dir, true);
-    }
-    if (rv == 0) {
-        rv = directory_restore(&restore, data_dir, cold_dir);
-        if (rv == 0) {
-            log_info("backup restored", LOG_TEXT("file", restore.file),
-                     LOG_U64("revision", restore.reader.head.revision),
-                     LOG_U64("as_of", restore.reader.head.as_of),
-                     LOG_TEXT("made_by", restore.reader.head.node));
-        }
-    }
+    const int rv = file_restore(&restore, fd);
     backup_reader_close(&restore.reader);
-    if (fd > STDIN_FILENO) {
+    if (!is_input) {
         close(fd);
     }
-    return rv < 0 ? -1 : 0;
+    return rv;
 }

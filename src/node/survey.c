@@ -57,7 +57,8 @@ static enum survey_result founding_judge(const struct survey *survey, char *ret_
     }
     if (*survey->obstacle != '\0') {
         snprintf(ret_reason, size,
-                 "this node forms the cluster when all others in initial_cluster answer that they "
+                 "this node forms the cluster when all others in initial_cluster and join answer "
+                 "that they "
                  "are empty: %s",
                  survey->obstacle);
         return SURVEY_WAIT;

@@ -12,7 +12,7 @@
 struct survey_options {
     struct asker *asker;
     const char *endpoints; /* Client addresses, separated by commas */
-    bool founding;         /* The list is initial_cluster */
+    bool founding;         /* The list begins with initial_cluster */
     const char *http_address;
     uint64_t incarnation;
     /* Called when another node has answered. May be NULL. */

@@ -394,7 +394,9 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
     switch (operation->type) {
     case REPLICA_WRITE:
         level_lower(replica, operation);
-        if (level_check(replica, operation) != 0) {
+        if (replica->recovery.due) { /* It would get a revision of the old cluster */
+            queue_return(replica, operation, REPLICA_NO_LEADER);
+        } else if (level_check(replica, operation) != 0) {
             queue_return(replica, operation, level_check(replica, operation));
         } else if (operation->wait_ms == 0 || !locks_take(replica, operation)) {
             propose_take(replica, operation);

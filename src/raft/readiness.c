@@ -6,6 +6,8 @@
 bool replica_is_held_up(const struct replica_status *status, enum replica_obstacle obstacle)
 {
     switch (obstacle) {
+    case REPLICA_OBSTACLE_WRONG_DATA:
+        return status->wrong_data;
     case REPLICA_OBSTACLE_RAFT_SILENT:
         return status->raft_silent;
     case REPLICA_OBSTACLE_DISK_HANGS:

@@ -6,6 +6,7 @@
 #include "raft/replica_private.h"
 
 #include "access_trace/trace.h"
+#include "base/file_exists.h"
 #include "base/log.h"
 #include "raft/takeover/takeover.h"
 #include "raft/transfer/manifest.h"
@@ -19,7 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <unistd.h>
 
 /* ---- Starting and stopping ---- */
 
@@ -109,7 +109,8 @@ static int log_continue_state(struct replica *replica, char *error_text, size_t 
         return 0;
     }
     if (rv != 0) {
-        snprintf(error_text, error_text_size, "%s: %s", path, raft_strerror(rv));
+        snprintf(error_text, error_text_size, "%s: %s", path,
+                 rv == RAFT_IOERR ? strerror(errno) : raft_strerror(rv));
         return -1;
     }
     if (!backend_knows(&replica->backend, manifest.index, manifest.term)) {
@@ -252,7 +253,7 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
     if (own_member_check_copy(replica, error_text, error_text_size) != 0 ||
         restored_identity_open(replica, error_text, error_text_size) != 0 ||
         former_log_open(replica, position.index, error_text, error_text_size) != 0 ||
-        recovery_open(replica, error_text, error_text_size) != 0 ||
+        (!replica->has_wrong_data && recovery_open(replica, error_text, error_text_size) != 0) ||
         driver_open(replica, position.index, error_text, error_text_size) != 0) {
         return -1;
     }
@@ -268,11 +269,17 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         snprintf(error_text, error_text_size, "%s: %s", replica->options.directory, reason);
         return -1;
     }
+    if (replica->has_wrong_data) {
+        replica->options.on_failed = NULL; /* The node stays, so that it can be asked why */
+        driver_fail(&replica->driver, "the data directory is not the member's");
+        return 0;
+    }
     if (replica->driver.disk_term == 0 && replica->identity.cluster_id != 0) {
         /* The vote is gone with the log, so the node must not vote again. */
         snprintf(error_text, error_text_size,
                  "%s: this node belongs to cluster %" PRIx64
-                 ", but its log is gone: join it under another name, with an empty directory",
+                 ", but its log is gone. Is a disk not mounted? If the log is lost, join under "
+                 "another name, with data-dir and cold-dir empty",
                  replica->options.directory, replica->identity.cluster_id);
         return -1;
     }
@@ -311,7 +318,11 @@ static int certificate_check(struct tls *tls, const char *name, char *error_text
 static int own_identity_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct replica_options *options = &replica->options;
-    const bool is_new = access(options->identity_path, F_OK) != 0;
+    const int found = file_exists(options->identity_path, error_text, error_text_size);
+    if (found < 0) {
+        return -1;
+    }
+    const bool is_new = found == 0;
     char certified[TLS_NAME_BYTES];
     const char *given = is_new && *options->name == '\0' && tls_node_name(options->tls, certified)
                             ? certified
@@ -332,7 +343,8 @@ static int own_identity_open(struct replica *replica, char *error_text, size_t e
 static int files_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct replica_options *options = &replica->options;
-    if (own_identity_open(replica, error_text, error_text_size) != 0) {
+    if (own_identity_open(replica, error_text, error_text_size) != 0 ||
+        wrong_data_open(replica, error_text, error_text_size) != 0) {
         return -1;
     }
     own_member_open(replica);

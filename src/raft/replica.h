@@ -298,8 +298,9 @@ struct replica_status {
     /* The same, but counted at most from when the node started, lost its leader, or found one */
     uint64_t adrift_ms;
     uint64_t proposals_waiting;
-    bool caught_up; /* Has applied all that was committed when it started or was elected */
-    bool removed;   /* See replica_removed */
+    bool caught_up;  /* Has applied all that was committed when it started or was elected */
+    bool removed;    /* See replica_removed */
+    bool wrong_data; /* See replica_has_wrong_data */
     bool too_far_behind;
     bool no_space; /* Writes are refused for want of disk space */
     /* Which node lacks space, where, and how much; may be empty */
@@ -335,6 +336,10 @@ bool replica_is_leader(const struct replica *replica);
 
 /* Why a node is not ready, the most serious first. X(identifier, name in metrics, sentence) */
 #define REPLICA_OBSTACLES(X)                                                                       \
+    X(REPLICA_OBSTACLE_WRONG_DATA, "wrong_data",                                                   \
+      "the cluster knows this node with other data, so it serves nothing: start it with join, "    \
+      "and with "                                                                                  \
+      "data_dir and cold_dir empty. Its log has the details")                                      \
     X(REPLICA_OBSTACLE_RAFT_SILENT, "raft_silent",                                                 \
       "the Raft thread does not answer: the disk of data_dir may hang")                            \
     X(REPLICA_OBSTACLE_DISK_HANGS, "disk_hangs", "the disk of data_dir does not complete writes")  \
@@ -399,10 +404,11 @@ struct replica_options {
      * founds a new cluster with it. 0: it comes from none */
     uint64_t restored_cluster_id;
     /* Whether a node at that client address has this incarnation or belongs to this cluster.
-     * UINT64_MAX as cluster_id: matches no cluster. replica_start calls this function; it may block
+     * UINT64_MAX as cluster_id: matches no cluster. If none answers, whether one that starts or hangs
+     * listens at raft_address, unless that is NULL. replica_start calls this function; it may block
      * briefly. NULL: nobody is asked. */
-    bool (*member_runs)(void *context, const char *http_address, uint64_t incarnation,
-                        uint64_t cluster_id);
+    bool (*member_runs)(void *context, const char *http_address, const char *raft_address,
+                        uint64_t incarnation, uint64_t cluster_id);
     uint32_t election_timeout_ms;
     uint32_t heartbeat_ms;
     uint32_t operations_max;       /* Limit of waiting operations; beyond it: REPLICA_BUSY */
@@ -481,6 +487,11 @@ void replica_watch(struct replica *replica, bool watch);
 /* Any thread. Tells the replica that its cluster's leader no longer lists this node. The node then
  * is not ready. */
 void replica_removed(struct replica *replica);
+
+/* Any thread; blocks. Stores durably that this directory is not the member's. The caller stops the node. */
+void replica_wrong_data_found(const struct replica *replica, const char *reason);
+/* Whether an earlier run has stored that. All operations then fail, and nobody may read the state. */
+bool replica_has_wrong_data(const struct replica *replica);
 
 /* Services and their health as this node has applied them: naming/registry.h. Valid as long as the
  * replica. */

@@ -24,6 +24,7 @@
 #include "raft/members/own_member.h"
 #include "raft/members/recovery.h"
 #include "raft/members/steps.h"
+#include "raft/members/wrong_data.h"
 #include "raft/peers/identity.h"
 #include "raft/propose.h"
 #include "raft/queue.h"
@@ -53,8 +54,9 @@ struct replica {
     struct state *state;
     struct wire *wire; /* The network between nodes */
     pthread_t thread;
-    uint64_t run;    /* Random number of this start */
-    bool was_member; /* See replica_was_member */
+    uint64_t run;        /* Random number of this start */
+    bool was_member;     /* See replica_was_member */
+    bool has_wrong_data; /* See replica_has_wrong_data */
 
     struct identity identity; /* Who this node is */
     struct replica_loop loop; /* The Raft loop and its handles */

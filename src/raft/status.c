@@ -27,6 +27,9 @@ void status_close(struct status *status)
 static enum replica_role role_of(const struct replica *replica)
 {
     const struct raft *raft = &replica->driver.raft;
+    if (replica->has_wrong_data) {
+        return REPLICA_JOINING;
+    }
     switch (raft->state) {
     case RAFT_LEADER:
         return REPLICA_LEADER;
@@ -61,7 +64,7 @@ raft_id status_leader(const struct replica *replica)
     const char *address = NULL;
     raft_id id = 0;
     raft_leader(raft, &id, &address);
-    return leader_is_silent(replica) ? 0 : id;
+    return replica->has_wrong_data || leader_is_silent(replica) ? 0 : id;
 }
 
 bool status_leads(const struct replica *replica)
@@ -143,6 +146,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->proposals_waiting = atomic_load(&replica->queue.waiting_n);
     status->caught_up = atomic_load(&replica->catch_up.current_ms) != 0;
     status->removed = atomic_load(&replica->status.removed);
+    status->wrong_data = replica->has_wrong_data;
     status->too_far_behind = replica->catch_up.too_far_behind;
     status->no_space = atomic_load(&replica->fitness.no_space);
     memcpy(status->refusal, replica->fitness.refusal, sizeof(status->refusal));
@@ -307,8 +311,8 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
     ret_status->version = version;
     ret_status->leads = replica_is_leader(replica);
     age_fill(replica, settled_ms, ret_status);
-    ret_status->raft_silent =
-        age_ms > SILENT_MS_LEAST && age_ms > replica->options.election_timeout_ms;
+    ret_status->raft_silent = !replica->has_wrong_data && age_ms > SILENT_MS_LEAST &&
+                              age_ms > replica->options.election_timeout_ms;
 }
 
 bool replica_is_leader(const struct replica *replica)

@@ -24,7 +24,7 @@
 
 #define LEVEL_KEY     "level"
 #define COMPACTED_KEY "compacted"
-/* Revisions that a reset of the cluster leaves out */
+/* Revisions that a reset of the cluster leaves out if it names none, as those of release 0.2 */
 #define RESET_LEAP      1000000
 #define LEVEL_OF_LIMITS 2
 
@@ -34,6 +34,7 @@ struct state {
     uint64_t level;
     uint64_t compacted;   /* See COMMAND_COMPACT */
     uint64_t index;       /* Of the current entry */
+    uint64_t leap_last;   /* Of the current COMMAND_CLUSTER_RESET */
     bool members_changed; /* It has changed the cluster */
     bool is_repeated;     /* The current command has got the result of an earlier one */
     struct cluster cluster;
@@ -289,9 +290,8 @@ static int apply_lease(struct state *state, struct command_view *command, int *r
  * were given again, a watch after such a revision would miss changes, and an old ETag could match. */
 static void reset_leap(struct state *state)
 {
-    for (int i = 0; i < RESET_LEAP && state->level > 0; i++) {
-        (void)tiers_revision_next(state->store.tiers);
-    }
+    const uint64_t fixed = state->level > 0 ? state->store.revision + RESET_LEAP : 0;
+    tiers_revision_skip(state->store.tiers, state->leap_last != 0 ? state->leap_last : fixed);
     state->effects.changes_lost = true;
 }
 
@@ -323,6 +323,13 @@ static int cluster_change(void *context, const char *key, const void *value, siz
         reset_leap(state);
     }
     return error;
+}
+
+static uint64_t flags_of(struct command_view command)
+{
+    struct command_op op;
+    command_view_next(&command, &op);
+    return op.flags;
 }
 
 static int apply_level(struct state *state, struct command_view *command)
@@ -395,6 +402,7 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_CLUSTER_INIT:
     case COMMAND_CLUSTER_RESET:
+        state->leap_last = flags_of(*command);
         state->cluster.members_max = state_members_max(state);
         error = cluster_apply(&state->cluster, command, cluster_change, state, &ret_result->status);
         error = error == 0 ? names_members_changed(&state->names, &state->cluster.members) : error;

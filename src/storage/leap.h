@@ -4,8 +4,8 @@
 
 #include <stdint.h>
 
-/* Opens the engine in these directories, leaves out so many revisions (state/leap.h), and closes it. 0 or a
- * TIERS_ code. Blocks. */
-int storage_leap(const char *warm_path, const char *cold_path, uint64_t revisions);
+/* Opens the engine in these directories, leaves out revisions after its last one, `revision` (state/leap.h),
+ * and closes it. 0 or a TIERS_ code. Blocks. */
+int storage_leap(const char *warm_path, const char *cold_path, uint64_t revision);
 
 #endif

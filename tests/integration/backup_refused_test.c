@@ -4,6 +4,7 @@
 #include "lib/whole_file.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -20,6 +21,10 @@ static void what_is_no_whole_backup_is_refused_by_cause_and_leaves_nothing(void 
     TIERKV(0, "revision", cluster, "backup", file);
     snprintf(restore, sizeof(restore), "--restore=%s", file);
     off_t whole = size_of(file);
+    assert_int_equal(truncate(file, whole + 1), 0);
+    TIERKV(6, "has something behind its end", cluster, "backup", "--check", file);
+    REFUSED("has something behind its end", restore);
+    expect_no_trace();
     assert_int_equal(truncate(file, whole - 10), 0);
     TIERKV(6, "is cut off after", cluster, "backup", "--check", file);
     REFUSED("is cut off after", restore);
@@ -83,6 +88,44 @@ static void a_directory_that_is_in_use_is_not_touched(void **state)
     cluster_stop(cluster);
 }
 
+/* A link to itself stands for every error but that of an absent file: root is refused no access. */
+static void a_start_names_the_cause_if_a_file_cannot_be_read(void **state)
+{
+    static const char *const names[] = {"restore",
+                                        "node",
+                                        "state/CURRENT",
+                                        "state/2/warm/data.mdb",
+                                        "state/2/manifest",
+                                        "cold/2",
+                                        "log",
+                                        "log/vote",
+                                        "raft"};
+    struct cluster *cluster = cluster_start(1, NULL);
+    char path[sizeof(directory) + 32], aside[sizeof(path)];
+    TIERKV(0, "revision", cluster, "put", "kept", "x");
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+    cluster = cluster_restore(1);
+    cluster_node_stop(cluster, 0);
+    snprintf(directory, sizeof(directory), "%s", cluster_directory(cluster, 0));
+    snprintf(aside, sizeof(aside), "%s/aside", directory);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        snprintf(path, sizeof(path), "%s/%s", directory, names[i]);
+        const bool exists = rename(path, aside) == 0;
+        assert_int_equal(symlink(path, path), 0);
+        REFUSED(strerror(ELOOP), "--heartbeat=100ms");
+        assert_int_equal(unlink(path), 0);
+        assert_true(!exists || rename(aside, path) == 0);
+    }
+    cluster_node_run(cluster, 0);
+    TIERKV(0, "x", cluster, "get", "kept");
+    cluster_node_stop(cluster, 0);
+    snprintf(path, sizeof(path), "%s/restore", directory);
+    whole_file_write_text(path, "tierkv-restore 1\ndome\n");
+    REFUSED("restore is damaged", "--heartbeat=100ms");
+    cluster_stop(cluster);
+}
+
 /* A limit on the size of files stands for a full disk. */
 static void a_full_disk_ends_backup_and_restore_and_leaves_nothing(void **state)
 {
@@ -115,6 +158,7 @@ int main(void)
         TEST(what_is_no_whole_backup_is_refused_by_cause_and_leaves_nothing),
         TEST(a_backup_takes_the_place_of_regular_files_only),
         TEST(a_directory_that_is_in_use_is_not_touched),
+        TEST(a_start_names_the_cause_if_a_file_cannot_be_read),
         TEST(a_full_disk_ends_backup_and_restore_and_leaves_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

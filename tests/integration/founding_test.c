@@ -76,6 +76,19 @@ static void a_founder_that_lost_its_disk_founds_no_second_cluster(void **state)
     cluster_stop(cluster);
 }
 
+static void the_first_of_initial_cluster_founds_none_if_join_names_one(void **state)
+{
+    struct cluster *cluster = cluster_new(2, flags);
+    char flag[64];
+
+    snprintf(flag, sizeof(flag), "--initial-cluster=%s", cluster_address(cluster, 1));
+    cluster_node_flag(cluster, 1, flag);
+    cluster_node_run(cluster, 0);
+    cluster_node_run(cluster, 1);
+    assert_int_equal(cluster_status_number(cluster, 1, "members"), 2);
+    cluster_stop(cluster);
+}
+
 static void nodes_that_all_wait_to_be_taken_in_say_so(void **state)
 {
     struct cluster *cluster = cluster_of_equals("join");
@@ -144,6 +157,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(nodes_with_the_same_initial_cluster_form_one, cluster_teardown),
         cmocka_unit_test_teardown(a_founder_that_lost_its_disk_founds_no_second_cluster,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(the_first_of_initial_cluster_founds_none_if_join_names_one,
                                   cluster_teardown),
         cmocka_unit_test_teardown(nodes_that_all_wait_to_be_taken_in_say_so, cluster_teardown),
         cmocka_unit_test_teardown(members_with_new_addresses_find_each_other_by_join,

@@ -378,6 +378,28 @@ static void a_node_that_takes_a_living_members_name_is_told_so(void **state)
     cluster_stop(cluster);
 }
 
+static void expect_no_service(const char *address)
+{
+    static const char *const requests[][3] = {
+        {"PUT", "/key/a", "1"},
+        {"GET", "/key/a?level=stale"},
+        {"GET", "/watch?prefix=&wait=1s"},
+        {"GET", "/members"},
+        {"GET", "/v1/kv/a?stale"},
+        {"GET", "/v1/catalog/services?stale"},
+        {"POST", "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}"},
+        {"POST", "/v3/cluster/member/list", "{}"}};
+    WAIT_UNTIL(http_says(address, "/readyz", 503, "wrong_data"));
+    assert_int_equal(http_get_status(address, "/livez"), 200);
+    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
+        assert_in_range(http_status((struct http_request){.method = requests[i][0],
+                                                          .address = address,
+                                                          .path = requests[i][1],
+                                                          .body = requests[i][2]}),
+                        500, 503);
+    }
+}
+
 /* Node 0 is the one that is started without --join. */
 static void a_founder_that_lost_its_data_does_not_go_on_alone(void **state)
 {
@@ -392,7 +414,9 @@ static void a_founder_that_lost_its_data_does_not_go_on_alone(void **state)
     assert_true(cluster_logged(cluster, 0, "this node's data was lost") > 0);
     assert_true(cluster_logged(cluster, 0, "--join") > 0);
     cluster_node_start(cluster, 0);
-    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    expect_no_service(cluster_address(cluster, 0));
+    cluster_wait_logged(cluster, 0, "this node serves nothing", 1);
+    cluster_node_stop(cluster, 0);
     write_through_leader(cluster, "3");
     /* As it is told. */
     char join[64];

@@ -42,7 +42,12 @@ static void a_node_splits_off_once_and_never_while_another_member_answers(void *
     assert_int_equal(cluster_node_wait_exit(cluster, 1, WAIT_MS_MAX), 1);
     assert_true(cluster_logged(cluster, 1, "still answers at") > 0);
 
+    /* A stopped process looks like one that is starting, perhaps with the setting, too. */
     cluster_node_kill(cluster, 0);
+    cluster_node_signal(cluster, 2, SIGSTOP);
+    cluster_node_start(cluster, 1);
+    assert_int_equal(cluster_node_wait_exit(cluster, 1, WAIT_MS_MAX), 1);
+
     cluster_node_kill(cluster, 2);
     cluster_node_run(cluster, 1);
     json_t *recovered = cluster_id_other_than(cluster, 1, lost);

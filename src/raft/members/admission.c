@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #define REFUSAL_LOG_MS 1000
@@ -20,8 +21,10 @@ static void cluster_set(struct replica *replica, uint64_t cluster_id)
 {
     const char *path = replica->options.identity_path;
     struct identity *own = &replica->identity;
-    enum identity_recovery recovery =
-        own->recovery == IDENTITY_RECOVERY_BEGUN ? IDENTITY_RECOVERY_DONE : own->recovery;
+    enum identity_recovery recovery = own->recovery;
+    if (recovery == IDENTITY_RECOVERY_BEGUN) { /* A restore does not use up force_new_cluster */
+        recovery = own->cluster_id != 0 ? IDENTITY_RECOVERY_DONE : IDENTITY_RECOVERY_ARMED;
+    }
     /* At the next start, a log without a term means that the log was lost. */
     if (!replica->driver.failed && driver_mark_log(&replica->driver) == 0 &&
         identity_change(path, own, cluster_id, recovery) != 0) {
@@ -33,7 +36,9 @@ void admission_cluster_applied(struct replica *replica)
 {
     uint64_t own_id = replica->identity.cluster_id;
     uint64_t cluster_id = state_cluster_id(replica->state);
-    if (cluster_id != 0 && (own_id == 0 || own_id == state_cluster_id_before(replica->state))) {
+    /* A restored state has the id of the backup's cluster until the reset is applied. */
+    if (cluster_id != 0 && cluster_id != replica->options.restored_cluster_id &&
+        (own_id == 0 || own_id == state_cluster_id_before(replica->state))) {
         cluster_set(replica, cluster_id);
     }
 }
@@ -60,12 +65,24 @@ static const char *refusal_of(const struct replica *replica, const struct preamb
     return NULL;
 }
 
-/* Whether this node founded its cluster, has no other members, and has never truncated its log. */
+/* Whether this node founded its cluster, has no other members, and has never truncated its log. The log of
+ * a restored state begins with a snapshot, at the index of its configuration. */
 static bool is_alone_and_new(const struct replica *replica)
 {
-    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    const struct driver *driver = &replica->driver;
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    const raft_index beginning =
+        replica->options.restored_cluster_id != 0 ? driver->configuration_index : 0;
     return configuration->n == 1 && configuration->servers[0].id == replica->identity.raft_id &&
-           replica->driver.snapshot_index == 0;
+           driver->snapshot_index <= beginning;
+}
+
+/* Whether the peer is left over from the cluster whose backup this node has restored. If it leads, that
+ * cluster still takes writes. */
+static bool is_left_over(const struct replica *replica, const struct preamble *preamble)
+{
+    return preamble->cluster_id == replica->options.restored_cluster_id &&
+           preamble->confirmed_term == 0;
 }
 
 /* Another cluster knows this node as a member, but with another directory. So that directory was
@@ -76,7 +93,8 @@ static bool is_known_elsewhere(const struct replica *replica, const struct pream
     const struct identity *own = &replica->identity;
     return preamble->destination == own->raft_id && preamble->incarnation != 0 &&
            preamble->incarnation != own->incarnation && preamble->cluster_id != 0 &&
-           preamble->cluster_id != own->cluster_id && is_alone_and_new(replica);
+           preamble->cluster_id != own->cluster_id && is_alone_and_new(replica) &&
+           !is_left_over(replica, preamble);
 }
 
 /* The leader says that this node has confirmed more entries than its log has. No later leader has
@@ -93,24 +111,39 @@ static bool is_rolled_back(const struct replica *replica, const struct preamble 
            preamble->confirmed_index > driver->log.last;
 }
 
+/* Stops the node for good if the peer shows that this directory is not the member's. */
+static void data_judge(struct replica *replica, const struct preamble *preamble)
+{
+    char reason[1024];
+    int n;
+    if (is_known_elsewhere(replica, preamble)) {
+        n = snprintf(reason, sizeof(reason),
+                     "this node's data was lost and it formed a new cluster, but %s knows it as a "
+                     "member of cluster %" PRIx64,
+                     preamble->address, preamble->cluster_id);
+    } else if (is_rolled_back(replica, preamble)) {
+        n = snprintf(reason, sizeof(reason),
+                     "this data directory is too old: the node has confirmed log entry %" PRIu64
+                     ", but the log ends at %llu. It comes from a backup, or another node runs "
+                     "with a copy of it",
+                     preamble->confirmed_index, replica->driver.log.last);
+    } else {
+        return;
+    }
+    snprintf(reason + n, sizeof(reason) - (size_t)n,
+             ". Start it with --join%s and with data-dir and cold-dir empty, then replace %s by "
+             "itself: tierkv members replace",
+             replica->options.restored_cluster_id != 0 ? " instead of --restore" : "",
+             replica->identity.name);
+    replica_wrong_data_found(replica, reason);
+    driver_fail(&replica->driver, "%s", reason);
+}
+
 bool admission_admit(void *context, const struct preamble *preamble)
 {
     struct replica *replica = context;
-    if (is_known_elsewhere(replica, preamble) && !replica->driver.closing) {
-        driver_fail(&replica->driver,
-                    "this node's data was lost and it formed a new cluster, but %s knows it as a "
-                    "member of cluster %" PRIx64
-                    ". Start it with --join and an empty data directory, then replace it by "
-                    "itself: tierkv members replace",
-                    preamble->address, preamble->cluster_id);
-    }
-    if (is_rolled_back(replica, preamble) && !replica->driver.closing) {
-        driver_fail(&replica->driver,
-                    "this data directory is too old: the node has confirmed log entry %" PRIu64
-                    ", but the log ends at %llu. It comes from a backup, or another node runs with "
-                    "a copy of it. Start with an empty directory and --join, then replace %s by "
-                    "itself: tierkv members replace",
-                    preamble->confirmed_index, replica->driver.log.last, replica->identity.name);
+    if (!replica->driver.closing && !replica->driver.failed) {
+        data_judge(replica, preamble);
     }
     const char *refusal = refusal_of(replica, preamble);
     if (refusal == NULL) {

@@ -46,13 +46,8 @@ static unsigned level_ahead(const struct replica *replica)
     return raised ? replica->level.proposed : state_level(replica->state);
 }
 
-void level_turn(struct replica *replica)
+static void level_propose(struct replica *replica, unsigned level)
 {
-    if (level_ahead(replica) >= COMMAND_LEVEL_NOW || !change_term_established(replica) ||
-        anybody_joins(replica)) {
-        return;
-    }
-    const unsigned level = level_of_all(replica);
     if (level <= level_ahead(replica)) {
         return;
     }
@@ -61,6 +56,19 @@ void level_turn(struct replica *replica)
     size_t bytes = 0;
     void *command = command_level(level, change_wall_clock_ms(), &bytes);
     propose_internal(replica, command, bytes);
+}
+
+void level_turn(struct replica *replica)
+{
+    if (level_ahead(replica) < COMMAND_LEVEL_NOW && change_term_established(replica) &&
+        !anybody_joins(replica)) {
+        level_propose(replica, level_of_all(replica));
+    }
+}
+
+void level_raise(struct replica *replica)
+{
+    level_propose(replica, level_of_version(replica->options.version));
 }
 
 const char *level_version_needed(const struct replica *replica)

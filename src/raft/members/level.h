@@ -13,6 +13,8 @@ struct replica_operation;
 unsigned level_of_version(const char *version);
 /* Once in each turn of the loop. */
 void level_turn(struct replica *replica);
+/* For a leader without other members: raises the level to that of this program at once. */
+void level_raise(struct replica *replica);
 /* Whether a node of that version must not join. One of an unknown version may: whoever asks for the join
  * need not know it, and the node tells it later. */
 bool level_refuses(const struct replica *replica, const char *version);

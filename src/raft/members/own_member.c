@@ -60,7 +60,7 @@ int own_member_check_copy(struct replica *replica, char *error_text, size_t erro
         return 0;
     }
     replica->own_member.copy_checked = true;
-    if (!options->member_runs(options->context, row.http_address, identity->incarnation,
+    if (!options->member_runs(options->context, row.http_address, NULL, identity->incarnation,
                               UINT64_MAX)) {
         return 0;
     }

@@ -16,6 +16,7 @@
 #include "raft/replica_private.h"
 
 #include "base/log.h"
+#include "state/leap.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -40,15 +41,19 @@ static bool is_done(const struct replica *replica)
             state_cluster_id_before(replica->state) != 0);
 }
 
-/* The first other member that still runs; NULL: none. */
+/* The first other member that still runs; NULL: none. Several may be starting with the setting at once. Each
+ * listens for peers before it asks, so that at most one finds nobody. */
 static const struct command_member *running_member(const struct replica *replica)
 {
     const struct replica_options *options = &replica->options;
     size_t n;
     const struct command_member *members = state_members(replica->state, &n);
+    wire_queue(replica->wire);
     for (size_t i = 0; i < n && options->member_runs != NULL; i++) {
+        const bool is_own = strcmp(members[i].raft_address, options->raft_address) == 0;
         if (members[i].raft_id != replica->identity.raft_id &&
-            options->member_runs(options->context, members[i].http_address, members[i].incarnation,
+            options->member_runs(options->context, members[i].http_address,
+                                 is_own ? NULL : members[i].raft_address, members[i].incarnation,
                                  replica->identity.cluster_id)) {
             return &members[i];
         }
@@ -85,11 +90,12 @@ int recovery_open(struct replica *replica, char *error_text, size_t error_text_s
     }
     const struct command_member *member = running_member(replica);
     if (member != NULL) {
-        snprintf(error_text, error_text_size,
-                 "force_new_cluster: the member %s still answers at %s, and two clusters would "
-                 "take writes. Start this node without the setting; or, if the majority is lost "
-                 "for good, stop every other member first",
-                 member->name, member->http_address);
+        snprintf(
+            error_text, error_text_size,
+            "force_new_cluster: the member %s still answers at %s or %s, and two clusters would "
+            "take writes. Start this node without the setting; or, if the majority is lost "
+            "for good, stop every other member first",
+            member->name, member->http_address, member->raft_address);
         return -1;
     }
     if (recovery_store(replica, own->cluster_id, IDENTITY_RECOVERY_BEGUN, error_text,
@@ -119,11 +125,19 @@ int recovery_resume(struct replica *replica, char *error_text, size_t error_text
 
 void recovery_propose(struct replica *replica, uint64_t cluster_id)
 {
+    struct tiers_position position;
+    uint64_t leap_last;
+    tiers_position_applied(replica->tiers, &position);
+    if (!leap_choose(position.revision, &leap_last)) {
+        log_warning("the clock is wrong: revisions that clients know may come again",
+                    LOG_TEXT("remedy", "set the clock, make a backup, and restore it"));
+    }
     size_t bytes = 0;
-    void *command = command_cluster_reset(cluster_id, replica->identity.raft_id,
+    void *command = command_cluster_reset(cluster_id, replica->identity.raft_id, leap_last,
                                           change_wall_clock_ms(), &bytes);
     replica->recovery.due = false;
     propose_internal(replica, command, bytes);
+    level_raise(replica); /* Keeps out earlier releases, which cannot apply that command */
     log_warning("this node forms a new cluster alone: never start a member of the old cluster "
                 "with its old data directory");
 }

@@ -328,6 +328,14 @@ int acceptor_port(const struct acceptor *acceptor)
     return acceptor->sockets.port;
 }
 
+void acceptor_queue(struct acceptor *acceptor)
+{
+    for (size_t i = 0; i < acceptor->sockets.n; i++) {
+        (void)listen(acceptor->sockets.fds[i],
+                     LISTEN_BACKLOG); /* acceptor_start reports a failure */
+    }
+}
+
 int acceptor_start(struct acceptor *acceptor)
 {
     struct listeners *sockets = &acceptor->sockets;

@@ -32,6 +32,8 @@ struct acceptor *acceptor_open(uv_loop_t *loop, const char *listen, struct tls *
 int acceptor_port(const struct acceptor *acceptor);
 /* Begins to accept connections. 0 or an error of libuv. */
 int acceptor_start(struct acceptor *acceptor);
+/* Before acceptor_start: lets the kernel take connections, which wait until then. */
+void acceptor_queue(struct acceptor *acceptor);
 /* `accepted` is not called any more. The acceptor frees itself when libuv has closed its sockets. */
 void acceptor_close(struct acceptor *acceptor);
 

@@ -95,6 +95,11 @@ int wire_port(const struct wire *wire)
     return acceptor_port(wire->acceptor);
 }
 
+void wire_queue(struct wire *wire)
+{
+    acceptor_queue(wire->acceptor);
+}
+
 int wire_start(struct wire *wire, raft_id id, const char *address)
 {
     wire->id = id;

@@ -44,6 +44,8 @@ int wire_open(uv_loop_t *loop, const char *listen, struct tls *tls,
 int wire_port(const struct wire *wire);
 /* Begins to accept connections. This node's id and address go into its preambles. 0 or a UV_ code. */
 int wire_start(struct wire *wire, raft_id id, const char *address);
+/* Before wire_start: lets the kernel take connections, which wait until then. */
+void wire_queue(struct wire *wire);
 /* Sends the message to message->server_id at message->server_address. Calls `done` later, once. The
  * payloads must stay until then; everything else is copied. The caller bounds the messages that
  * wait. 0, or RAFT_NOMEM and `done` is not called. */

@@ -145,7 +145,7 @@ static size_t cluster_command_new(struct story *story, void **ret_command)
         *ret_command = command_cluster_init(id, time_next(story), &bytes);
         break;
     case 2:
-        *ret_command = command_cluster_reset(10 + id, id, time_next(story), &bytes);
+        *ret_command = command_cluster_reset(10 + id, id, 0, time_next(story), &bytes);
         break;
     default:
         *ret_command = command_member_set(&member, time_next(story), &bytes);

@@ -47,10 +47,12 @@ static void a_node_that_formed_a_cluster_in_place_of_its_old_one_stops(void **st
     assert_int_equal(put(node, "a", "2"), REPLICA_STOPPED);
     assert_int_equal(read_index(node), REPLICA_STOPPED);
     assert_false(replica_is_leader(node->replica));
-    /* And again, however often it is started. */
+    /* Nobody has to tell it again. */
     node_stop(node);
     node_start(node, true);
-    call_the_lost_one(node);
+    const struct replica_status status = status_of(node);
+    assert_true(replica_is_held_up(&status, REPLICA_OBSTACLE_WRONG_DATA));
+    assert_false(status.leads);
     assert_int_equal(put(node, "a", "2"), REPLICA_STOPPED);
 }
 
@@ -166,6 +168,9 @@ static void a_member_with_a_restored_backup_stops(void **state)
         stopped = stops_in_term(fixture, restored, term);
     }
     assert_true(stopped);
+    node_stop(restored);
+    node_start(restored, false);
+    assert_int_equal(read_index(restored), REPLICA_STOPPED);
     put_settled(fixture, "a", "4");
 }
 

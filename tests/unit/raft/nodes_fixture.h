@@ -119,8 +119,8 @@ static inline int on_state_commit(void *context, char *text, size_t text_size)
 }
 
 /* Whether one of the fixture's nodes that run has that address. */
-static inline bool on_member_runs(void *context, const char *http_address, uint64_t incarnation,
-                                  uint64_t cluster_id)
+static inline bool on_member_runs(void *context, const char *http_address, const char *raft_address,
+                                  uint64_t incarnation, uint64_t cluster_id)
 {
     const struct node *node = context;
     for (int i = 0; i < NODES; i++) {

@@ -432,7 +432,7 @@ static void a_reset_leaves_one_member_under_another_id(void **unused)
 {
     struct node *node = node_new();
     struct blob reset = {0};
-    reset.bytes = command_cluster_reset(43, 2, 1, &reset.size);
+    reset.bytes = command_cluster_reset(43, 2, 0, 1, &reset.size);
     assert_non_null(reset.bytes);
     struct blob commands[] = {cluster_init(42), member_set(1, "h:1"), member_set(2, "h:2"),
                               member_set(3, "h:3"), reset};
@@ -448,7 +448,7 @@ static void a_reset_leaves_one_member_under_another_id(void **unused)
     }
     /* As retried, or of a log that is replayed. */
     struct tiers_position before = position_of(node);
-    reset.bytes = command_cluster_reset(43, 2, 1, &reset.size);
+    reset.bytes = command_cluster_reset(43, 2, 0, 1, &reset.size);
     apply_one(node, reset);
     assert_int_equal(position_of(node).revision, before.revision);
     node_free(node);
@@ -466,7 +466,7 @@ static void a_reset_gives_no_revision_that_was_lost(void **unused)
     apply(node, commands, 4, NULL);
     uint64_t last = position_of(node).revision;
     assert_false(state_revision_is_lost(node->state, last, &oldest));
-    reset.bytes = command_cluster_reset(43, 1, 1, &reset.size);
+    reset.bytes = command_cluster_reset(43, 1, 0, 1, &reset.size);
     apply_one(node, reset);
     uint64_t next = apply_one(node, put_one("a", "2")).revision;
     assert_true(next > last + 1000000);
@@ -475,6 +475,13 @@ static void a_reset_gives_no_revision_that_was_lost(void **unused)
     assert_true(state_revision_is_lost(node->state, last + 1000, &oldest));
     assert_int_equal(oldest, next - 1);
     assert_false(state_revision_is_lost(node->state, next, &oldest));
+    /* A reset that names a revision goes on after it, but never back. */
+    const uint64_t named = UINT64_C(1) << 51;
+    reset.bytes = command_cluster_reset(44, 1, named, 1, &reset.size);
+    assert_int_equal(apply_one(node, reset).revision, named + 1);
+    assert_true(state_revision_is_lost(node->state, named - 1, &oldest));
+    reset.bytes = command_cluster_reset(45, 1, next, 1, &reset.size);
+    assert_int_equal(apply_one(node, reset).revision, named + 3);
     node_free(node);
 }
 

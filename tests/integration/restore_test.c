@@ -1,0 +1,187 @@
+/* However the settings of a restore are combined and repeated, there is one cluster, and no revision comes
+ * twice. */
+#include "backup_fixture.h"
+
+#include "lib/folder_copy.h"
+#include "lib/http.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
+
+#define NODES 3
+
+static const char *const flags[] = {"--election-timeout=500ms", "--heartbeat=50ms", NULL};
+
+static void flag_add(struct cluster *cluster, size_t node, const char *name, const char *value)
+{
+    char flag[sizeof(file) + 256];
+    snprintf(flag, sizeof(flag), "--%s=%s", name, value);
+    cluster_node_flag(cluster, node, flag);
+}
+
+static void backup_make(void)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    TIERKV(0, "revision", cluster, "put", "kept", "from the backup");
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+}
+
+/* ---- One cluster ---- */
+
+/* Nodes that all have the same settings, but for the harness's join. Nothing runs yet. */
+static struct cluster *cluster_of_equals(void)
+{
+    struct cluster *cluster = cluster_new(NODES, flags);
+    for (size_t i = 0; i < NODES; i++) {
+        flag_add(cluster, i, "initial-cluster", cluster_endpoints(cluster));
+        flag_add(cluster, i, "restore", file);
+    }
+    return cluster;
+}
+
+static void expect_one_restored_cluster(struct cluster *cluster)
+{
+    for (size_t i = 0; i < NODES; i++) {
+        WAIT_UNTIL(cluster_status_number(cluster, i, "members") == NODES);
+    }
+    TIERKV(0, "from the backup", cluster, "get", "kept");
+    cluster_expect_agreement(cluster);
+}
+
+static void the_first_of_initial_cluster_restores_once_and_the_others_join(void **state)
+{
+    backup_make();
+    struct cluster *cluster = cluster_of_equals();
+    cluster_restart(cluster);
+    cluster_wait_logged(cluster, 0, "backup restored", 1);
+    for (size_t i = 0; i < NODES; i++) {
+        assert_int_equal(cluster_logged(cluster, i, "backup restored"), i == 0);
+    }
+    cluster_kill(cluster);
+    cluster_restart(cluster);
+    expect_one_restored_cluster(cluster);
+
+    cluster_node_kill(cluster, 0);
+    temp_folder_remove(cluster_directory(cluster, 0));
+    cluster_node_start(cluster, 0);
+    cluster_wait_logged(cluster, 0, "the node was the member n0 but has lost its data", 1);
+    assert_int_equal(cluster_logged(cluster, 0, "backup restored"), 1);
+    cluster_stop(cluster);
+}
+
+static void after_an_interrupted_restore_the_first_node_asks_the_others_again(void **state)
+{
+    char mark[sizeof(directory) + 32];
+    backup_make();
+    struct cluster *cluster = cluster_of_equals();
+    cluster_node_start(cluster, 0);
+    cluster_wait_logged(cluster, 0, "does not answer", 1);
+    cluster_node_kill(cluster, 0);
+    snprintf(mark, sizeof(mark), "%s/restore", cluster_directory(cluster, 0));
+    whole_file_write_text(mark, "tierkv-restore 1\nbegun\n1\n1\n");
+    const size_t asked = cluster_logged(cluster, 0, "does not answer");
+    cluster_node_start(cluster, 0);
+    cluster_wait_logged(cluster, 0, "does not answer", asked + 1);
+    assert_int_equal(cluster_logged(cluster, 0, "backup restored"), 0);
+    cluster_restart(cluster);
+    TIERKV(0, "from the backup", cluster, "get", "kept");
+    cluster_stop(cluster);
+}
+
+static void a_first_node_that_lost_its_disk_does_not_serve_the_backup_again(void **state)
+{
+    backup_make();
+    struct cluster *cluster = cluster_new(NODES, flags);
+    flag_add(cluster, 0, "restore", file);
+    cluster_restart(cluster);
+    cluster_expect_agreement(cluster);
+    cluster_node_kill(cluster, 0);
+    temp_folder_remove(cluster_directory(cluster, 0));
+    cluster_node_start(cluster, 0);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    assert_true(cluster_logged(cluster, 0, "--join instead of --restore") > 0);
+    cluster_node_start(cluster, 0);
+    WAIT_UNTIL(http_says(cluster_address(cluster, 0), "/readyz", 503, "wrong_data"));
+    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/key/kept?level=stale"), 503);
+    cluster_stop(cluster);
+}
+
+/* The usual restore: the majority is lost, and the last node is emptied later. */
+static void a_node_that_is_left_of_the_old_cluster_does_not_stop_the_restored_one(void **state)
+{
+    struct cluster *cluster = cluster_start(2, flags);
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_kill(cluster);
+    cluster_node_start(cluster, 1);
+    temp_folder_remove(cluster_directory(cluster, 0));
+    flag_add(cluster, 0, "restore", file);
+    cluster_node_run(cluster, 0);
+    cluster_wait_logged(cluster, 0, "it expects another incarnation", 1);
+    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/readyz"), 200);
+    cluster_stop(cluster);
+}
+
+/* ---- Revisions ---- */
+
+/* Writes to a new cluster, which must know that the revision `last` is not its own. Returns a later one. */
+static uint64_t expect_later(const struct cluster *cluster, uint64_t last)
+{
+    struct tierkv_client *client = client_of(cluster);
+    uint64_t revision = 0;
+    char path[64];
+    assert_int_equal(tierkv_put(client, "a", 1, "x", 1, &revision), 0);
+    tierkv_client_close(client);
+    assert_in_range(revision, last + 1, (UINT64_C(1) << 53) - 1);
+    snprintf(path, sizeof(path), "/watch?prefix=&after=%" PRIu64 "&wait=10s", last);
+    assert_true(http_says(cluster_address(cluster, 0), path, 410, "\"oldest\":"));
+    return revision;
+}
+
+static void revisions_rise_whichever_backup_is_restored_how_often(void **state)
+{
+    /* The second backup is of a restored cluster. */
+    static const int order[] = {0, 0, 1, 0};
+    uint64_t last = 1;
+    snprintf(file, sizeof(file), "%s/0", temp_folder);
+    backup_make();
+    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
+        snprintf(file, sizeof(file), "%s/%d", temp_folder, order[i]);
+        struct cluster *restored = cluster_restore(1);
+        snprintf(file, sizeof(file), "%s/1", temp_folder);
+        TIERKV(0, "revision", restored, "backup", file);
+        last = expect_later(restored, last);
+        cluster_stop(restored);
+    }
+}
+
+static void revisions_rise_if_a_copy_of_a_directory_is_used_twice(void **state)
+{
+    backup_make();
+    struct cluster *cluster = cluster_restore(1);
+    cluster_node_stop(cluster, 0);
+    folder_copy(cluster_directory(cluster, 0), directory);
+    cluster_node_run(cluster, 0);
+    uint64_t last = expect_later(cluster, 1);
+    cluster_node_flag(cluster, 0, "--force-new-cluster");
+    for (int i = 0; i < 2; i++) {
+        cluster_node_stop(cluster, 0);
+        temp_folder_remove(cluster_directory(cluster, 0));
+        folder_copy(directory, cluster_directory(cluster, 0));
+        cluster_node_run(cluster, 0);
+        last = expect_later(cluster, last);
+    }
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_first_of_initial_cluster_restores_once_and_the_others_join),
+        TEST(after_an_interrupted_restore_the_first_node_asks_the_others_again),
+        TEST(a_first_node_that_lost_its_disk_does_not_serve_the_backup_again),
+        TEST(a_node_that_is_left_of_the_old_cluster_does_not_stop_the_restored_one),
+        TEST(revisions_rise_whichever_backup_is_restored_how_often),
+        TEST(revisions_rise_if_a_copy_of_a_directory_is_used_twice),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
