@@ -209,8 +209,9 @@ static void stream_serve(struct snapshot *snapshot)
     snapshot->stream->revision = snapshot->head.revision;
     pthread_mutex_unlock(&backups->mutex);
     int error = state_write(&turn, part, with_head);
-    const char *cause =
-        error == BACKUP_PACKER_NO_MEMORY ? tiers_strerror(TIERS_NO_MEMORY) : tiers_strerror(error);
+    const char *cause = error == BACKUP_PACKER_NO_MEMORY ? tiers_strerror(TIERS_NO_MEMORY)
+                        : error == TIERS_IO              ? "a disk of this node cannot be read"
+                                                         : tiers_strerror(error);
     if (error != 0 && error != SINK_LEFT) {
         log_warning("backup interrupted", LOG_TEXT("cause", cause));
     }

@@ -87,6 +87,21 @@ static bool says(const char *path, long status, const char *text)
     return http_says(cluster_address(cluster, 0), path, status, text);
 }
 
+static bool etcd_names_the_disk(const char *path, const char *body)
+{
+    struct http_answer answer;
+
+    http_run(&(struct http_request){.method = "POST",
+                                    .address = cluster_address(cluster, 0),
+                                    .path = path,
+                                    .body = body,
+                                    .timeout_ms = 5000},
+             &answer);
+    bool names = answer.body != NULL && strstr(answer.body, "cold disk") != NULL;
+    http_free(&answer);
+    return names;
+}
+
 static long transfer_to_first(void)
 {
     return http_status(
@@ -129,6 +144,8 @@ static void an_idle_leader_whose_cold_disk_hangs_hands_over_until_it_is_back(voi
     WAIT_UNTIL(cluster_wait_leader(cluster) != 0);
     WAIT_UNTIL(transfer_to_first() == 409);
     WAIT_UNTIL(says("/history/a0?level=stale", 503, "the cold disk hangs"));
+    WAIT_UNTIL(etcd_names_the_disk("/v3/watch",
+                                   "{\"create_request\":{\"key\":\"YTA=\",\"start_revision\":1}}"));
     assert_int_equal(http_get_status(cluster_address(cluster, 0), "/status"), 200);
     disk_thaw();
     cluster_node_wait_ready(cluster, 0);
@@ -154,7 +171,6 @@ static void a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told(v
 static void a_lone_node_whose_cold_disk_fails_names_it_in_every_api(void **state)
 {
     const uint32_t how = SHUT_DOWN_NOW;
-    struct http_answer answer;
 
     nodes_start(1, true);
     values_put("a", 30);
@@ -166,13 +182,7 @@ static void a_lone_node_whose_cold_disk_fails_names_it_in_every_api(void **state
     WAIT_UNTIL(says("/readyz", 503, "cold_disk: the cold disk fails"));
     WAIT_UNTIL(says("/key?prefix=a", 503, "the cold disk fails"));
     WAIT_UNTIL(says("/v1/kv/a?recurse", 500, "the cold disk fails"));
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = cluster_address(cluster, 0),
-                                    .path = "/v3/kv/range",
-                                    .body = "{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}"},
-             &answer);
-    assert_non_null(strstr(answer.body, "cold disk"));
-    http_free(&answer);
+    WAIT_UNTIL(etcd_names_the_disk("/v3/kv/range", "{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}"));
     struct process_result result = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "1s", "-e",
                                                     cluster_address(cluster, 0), "export", NULL);
     assert_null(strstr(result.errors, "no leader"));

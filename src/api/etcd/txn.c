@@ -153,7 +153,8 @@ static bool has_history(const struct call *call)
     struct replica_status status;
 
     replica_status(call->replica, &status);
-    return status.history_oldest != 0 && !status.history_failing;
+    return status.history_oldest != 0 && !status.history_failing &&
+           status.cold_disk.state != REPLICA_COLD_HANGS;
 }
 
 static enum step command_committed(struct call *call)

@@ -266,7 +266,7 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
         watch_cancel(watch, oldest != 0 ? oldest : subscriber_applied(watches->loop));
         watches_go_on(watches);
     } else if (reason != SUBSCRIBER_UNKNOWN && reason != SUBSCRIBER_DENIED) {
-        watches->form->fail(watches, ETCD_BUSY);
+        watches->form->fail(watches, reason == REPLICA_COLD_DISK ? ETCD_COLD_DISK : ETCD_BUSY);
     } else if (watch_deny(watch, reason)) {
         watches_go_on(watches);
     }
