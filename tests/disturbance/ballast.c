@@ -1,5 +1,6 @@
 /* Large values that overflow the tiny tiers and the history, and reads of them from the cold tier.
  * Their writes also show the disturbances that the cluster goes on. */
+#include "disturbance/nodes.h"
 #include "disturbance/workloads.h"
 #include "lib/test.h"
 
@@ -10,6 +11,7 @@
 
 #define KEYS_N          64
 #define VALUE_BYTES_MAX (2 * BALLAST_BYTES / KEYS_N)
+#define SAMPLE_N        8
 #define HURRIED_MS      10
 
 static _Atomic uint64_t written_bytes, goal_bytes, n_writes;
@@ -22,6 +24,19 @@ uint64_t ballast_written(void)
 void ballast_hurry_until(uint64_t bytes)
 {
     goal_bytes = bytes;
+}
+
+void ballast_expect_readable(struct client *client)
+{
+    char key[KEY_BYTES];
+    struct reading reading;
+
+    client->api = &api_native;
+    for (size_t i = 0; i < KEYS_N; i += KEYS_N / SAMPLE_N) {
+        snprintf(key, sizeof(key), BALLAST_KEYS "%02zu", i);
+        NODES_UNTIL(store_read(client, &(struct query){.key = key}, &reading),
+                    "a value can be read that two healthy nodes have");
+    }
 }
 
 static bool write_one(struct client *client)

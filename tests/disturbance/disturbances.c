@@ -73,6 +73,7 @@ static void kill_many(struct blow *blow)
 
 static void restart(struct blow *blow)
 {
+    nodes_expect_ready();
     node_stop(blow->victim);
     node_start(blow->victim);
 }
@@ -165,8 +166,6 @@ static void hand_over_late(struct blow *blow)
     struct client *admin = nodes_admin();
     char body[32];
 
-    blow->victim = nodes_leader();
-    client_suspect(blow->victim);
     const size_t successor = other_voter(blow);
     snprintf(body, sizeof(body), "{\"id\":\"n%zu\"}", successor);
     delay_begin(blow->victim, delay_ms);
@@ -203,6 +202,8 @@ static void disk_failing(struct blow *blow)
 
     disk_fail(disk);
     expect_writes(blow, BEYOND_TIERS_BYTES);
+    nodes_admin()->node = other_voter(blow);
+    ballast_expect_readable(nodes_admin());
     node_kill(blow->victim);
     disk_remount(disk);
     node_start(blow->victim);
@@ -271,7 +272,9 @@ static void strike(const struct disturbance *disturbance, uint64_t seed)
 
     random_init(&blow.random, seed);
     const size_t leader = nodes_leader();
-    blow.victim = between(&blow, 0, 2) == 0 ? between(&blow, 0, NODES_N - 1) : leader;
+    blow.victim = disturbance->run != hand_over_late && between(&blow, 0, 2) == 0
+                      ? between(&blow, 0, NODES_N - 1)
+                      : leader;
     report_note("%s: n%zu, while n%zu leads", blow.name, blow.victim, leader);
     report_count(SECTION_DISTURBANCES, blow.name, 1);
     client_suspect(blow.victim);
@@ -283,6 +286,9 @@ static void strike(const struct disturbance *disturbance, uint64_t seed)
         const char *name = kind == DISK_DATA ? "data disk slow" : "cold disk slow";
         report_note("%s: n%zu", name, blow.victim);
         report_count(SECTION_DISTURBANCES, name, 1);
+        if (kind == DISK_COLD) {
+            node_excuse_history(blow.victim);
+        }
         disk_slow_down(disk_of(blow.victim, kind), random_next(&blow.random));
     }
     disturbance->run(&blow);
@@ -295,15 +301,17 @@ static void strike(const struct disturbance *disturbance, uint64_t seed)
     }
 }
 
-void disturbances_run(struct random *random, uint64_t duration_ms)
+void disturbances_run(uint64_t seed, uint64_t duration_ms)
 {
-    const uint64_t until_ms = clock_now_ms() + duration_ms;
+    struct random random;
 
+    random_init(&random, seed);
     /* The cold tier is in use from the beginning. */
     expect_writes(&(struct blow){.name = "no disturbance"}, BALLAST_BYTES);
+    const uint64_t until_ms = clock_now_ms() + duration_ms;
     do {
-        const struct disturbance *disturbance = draw(random);
-        strike(disturbance, random_next(random));
+        const struct disturbance *disturbance = draw(&random);
+        strike(disturbance, random_next(&random));
     } while (clock_now_ms() < until_ms && !nodes_hang());
     nodes_expect_ready();
     expect_writes(&(struct blow){.name = "no disturbance"}, SOME_BYTES);

@@ -2,10 +2,10 @@
 #ifndef TIERKV_TESTS_DISTURBANCE_DISTURBANCES_H
 #define TIERKV_TESTS_DISTURBANCE_DISTURBANCES_H
 
-#include "lib/random.h"
+#include <stdint.h>
 
 /* Disturbs, heals, and disturbs again for about this time. At the end all nodes are ready, unless
  * the cluster hangs. */
-void disturbances_run(struct random *random, uint64_t duration_ms);
+void disturbances_run(uint64_t seed, uint64_t duration_ms);
 
 #endif

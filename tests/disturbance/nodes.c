@@ -16,7 +16,7 @@
 #include <string.h>
 
 #define LOOK_MS     20
-#define PROBE_MS    500
+#define EAGER_MS    500 /* Longer waits look less often */
 #define STOP_MS_MAX 120000
 #define CRASHES_MAX 30 /* Of a round; then it ends */
 #define CHOICES_MAX 4
@@ -146,8 +146,9 @@ static bool end_judge(size_t node, int status, int wanted)
     if (is_right) {
         report_note("n%zu has ended with status %d %s", node, status, words);
     } else {
-        snprintf(kind, sizeof(kind), "crash: %s %d %.80s", status > 128 ? "signal" : "status",
-                 status > 128 ? status - 128 : status, is_error ? "" : words);
+        snprintf(kind, sizeof(kind), "crash by %s %d%s%.80s", status > 128 ? "signal" : "status",
+                 status > 128 ? status - 128 : status, is_error || words[0] == '\0' ? "" : ": ",
+                 is_error ? "" : words);
         report_finding(kind, "n%zu at %.3f s %s", node, report_seconds(clock_now_us()), words);
         hangs |= ++n_crashes >= CRASHES_MAX;
     }
@@ -276,7 +277,7 @@ void nodes_be_patient(uint64_t since_ms, const char *format, ...)
     va_list arguments;
 
     if (clock_now_ms() - since_ms < PATIENCE_MS) {
-        nodes_sleep(clock_now_ms() - since_ms < PROBE_MS ? LOOK_MS : 3 * LOOK_MS);
+        nodes_sleep(clock_now_ms() - since_ms < EAGER_MS ? LOOK_MS : 3 * LOOK_MS);
         return;
     }
     va_start(arguments, format);

@@ -62,24 +62,23 @@ static void threads_stop(void)
 }
 
 /* Repeats a request of the administrator that may be repeated. */
-static bool administer(struct client *client, const char *method, const char *path,
+static void administer(struct client *client, const char *method, const char *path,
                        const char *body)
 {
     const struct request request = {.method = method, .path = path, .body = body};
 
     NODES_UNTIL(client_request(client, &request) == 200, "%s %s", method, path);
-    return !nodes_hang();
 }
 
 /* Clients are the user "app", by certificate or by token. */
-static bool users_add(struct client *admin)
+static void users_add(struct client *admin)
 {
     admin->node = 0;
-    return administer(admin, "PUT", "/roles/app",
-                      "{\"grants\":[{\"prefix\":\"\","
-                      "\"allow\":[\"read\",\"write\",\"watch\",\"lock\"]}]}") &&
-           administer(admin, "PUT", "/users/app", "{\"roles\":[\"app\"]}") &&
-           administer(admin, "POST", "/users/app/tokens", "{\"secret\":\"" CLIENT_TOKEN "\"}");
+    administer(admin, "PUT", "/roles/app",
+               "{\"grants\":[{\"prefix\":\"\","
+               "\"allow\":[\"read\",\"write\",\"watch\",\"lock\"]}]}");
+    administer(admin, "PUT", "/users/app", "{\"roles\":[\"app\"]}");
+    administer(admin, "POST", "/users/app/tokens", "{\"secret\":\"" CLIENT_TOKEN "\"}");
 }
 
 /* Every node takes a write in every API, and its watches tell of it. */
@@ -112,7 +111,7 @@ static void expect_achievements(const uint64_t writes_before[APIS_N])
     }
 }
 
-static void disturb(struct random *random, struct client *client)
+static void disturb(uint64_t seed, struct random *random, struct client *client)
 {
     uint64_t writes[APIS_N];
 
@@ -125,7 +124,7 @@ static void disturb(struct random *random, struct client *client)
         }
     }
     threads_start(random);
-    disturbances_run(random, ROUND_MS);
+    disturbances_run(random_hash(seed), ROUND_MS);
     threads_stop();
     report_note("the clients have stopped");
     expect_achievements(writes);
@@ -146,7 +145,7 @@ bool round_run(uint64_t seed, const char *folder)
     }
     client_open(&client, 0, random_next(&random));
     if (!nodes_hang()) {
-        disturb(&random, &client);
+        disturb(seed, &random, &client);
         expect_service(&client);
         for (size_t i = 0; i < WORKLOADS_N; i++) {
             if (workloads[i]->end != NULL) {

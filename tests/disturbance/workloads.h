@@ -25,6 +25,8 @@ extern const struct workload workload_registers, workload_accounts, workload_loc
 uint64_t ballast_written(void);
 /* Its clients hardly pause until ballast_written() has reached this. */
 void ballast_hurry_until(uint64_t bytes);
+/* Main thread: some of its keys can be read through the client's node. Most are in the cold tier. */
+void ballast_expect_readable(struct client *client);
 
 #define ACCOUNTS_KEYS KEYS "account/"
 /* Reports a list of the accounts that does not have the right sum. */
