@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A larger buffer is freed at the next entry: one large delete must not hold memory for ever. */
+#define OUTCOME_KEPT_BYTES_MAX (1u << 20)
+
 static void change_keep(struct effects *effects, const struct tiers_record *record)
 {
     if (effects->n_changes == effects->capacity) {
@@ -68,6 +71,10 @@ void effects_free(struct effects *effects)
 void effects_begin(struct effects *effects, struct command_entry_view entry)
 {
     changes_release(effects);
+    if (effects->outcome.capacity > OUTCOME_KEPT_BYTES_MAX) {
+        free(effects->outcome.bytes);
+        effects->outcome = (struct outcome){0};
+    }
     effects->needed = effects->wanted.outcomes && outcome_is_needed(entry);
     if (effects->wanted.outcomes) {
         outcome_begin(&effects->outcome);

@@ -198,18 +198,22 @@ static void level_1_has_no_limit_in_sum(void **unused)
     node_close(node);
 }
 
+static struct command_op step_make(enum naming_verb verb, const struct naming_item *item,
+                                   unsigned char bytes[static 256])
+{
+    bytes[0] = (unsigned char)verb;
+    naming_item_encode(item, bytes + 1);
+    return (struct command_op){.type = verb == NAMING_SET ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
+                               .key = bytes,
+                               .key_len = 1,
+                               .value = bytes + 1,
+                               .value_len = naming_item_size(item)};
+}
+
 static int step_apply(struct node *node, enum naming_verb verb, struct naming_item item)
 {
-    unsigned char bytes[256] = {(unsigned char)verb};
-    naming_item_encode(&item, bytes + 1);
-    return apply_one(
-               node, COMMAND_NAMING,
-               (struct command_op){.type = verb == NAMING_SET ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
-                                   .key = bytes,
-                                   .key_len = 1,
-                                   .value = bytes + 1,
-                                   .value_len = naming_item_size(&item)})
-        .status;
+    unsigned char bytes[256];
+    return apply_one(node, COMMAND_NAMING, step_make(verb, &item, bytes)).status;
 }
 
 static void the_sessions_that_end_with_a_node_share_one_limit(void **unused)
@@ -233,6 +237,29 @@ static void the_sessions_that_end_with_a_node_share_one_limit(void **unused)
     node_close(node);
 }
 
+static void a_node_with_too_many_services_is_not_removed_at_once(void **unused)
+{
+    static unsigned char steps[COMMAND_OPS_MAX][256];
+    static struct command_op ops[COMMAND_OPS_MAX];
+    const struct naming_item host = {.kind = NAMING_NODE, .node = "host"};
+    struct node *node = node_new();
+    char id[16];
+    const struct naming_item service = {
+        .kind = NAMING_SERVICE, .node = "host", .id = id, .name = "s"};
+    assert_int_equal(step_apply(node, NAMING_SET, host), 0);
+    for (unsigned i = 0; i < COMMAND_RANGE_KEYS_MAX; i++) {
+        snprintf(id, sizeof(id), "%u", i);
+        ops[i % COMMAND_OPS_MAX] = step_make(NAMING_SET, &service, steps[i % COMMAND_OPS_MAX]);
+        if ((i + 1) % COMMAND_OPS_MAX == 0) {
+            assert_int_equal(apply(node, COMMAND_NAMING, ops, COMMAND_OPS_MAX).status, 0);
+        }
+    }
+    const uint64_t revision = effects.revision;
+    assert_int_equal(step_apply(node, NAMING_REMOVE, host), STATE_TOO_MANY);
+    assert_int_equal(effects.revision, revision);
+    node_close(node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +268,7 @@ int main(void)
         IN_FOLDER(an_entry_that_has_done_enough_postpones_what_may_be_expensive),
         IN_FOLDER(level_1_has_no_limit_in_sum),
         IN_FOLDER(the_sessions_that_end_with_a_node_share_one_limit),
+        IN_FOLDER(a_node_with_too_many_services_is_not_removed_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
