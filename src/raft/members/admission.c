@@ -211,15 +211,12 @@ void admission_introduce(void *context, raft_id destination, struct preamble *pr
 {
     struct replica *replica = context;
     preamble->cluster_id = replica->identity.cluster_id;
-    preamble->incarnation = incarnation_of(replica, destination);
     raft_id leader = 0;
     const char *leader_address;
     /* Trusts the leader of this term even if the local table does not know its directory. The
      * leader may need this answer to send the missing entries. A leader receives only answers. */
     raft_leader(&replica->driver.raft, &leader, &leader_address);
-    if (leader == destination) {
-        preamble->incarnation = 0;
-    }
+    preamble->incarnation = leader == destination ? 0 : incarnation_of(replica, destination);
     raft_index match = 0;
     if (driver_is_leader(&replica->driver) &&
         raft_match_index(&replica->driver.raft, destination, &match) == 0) {

@@ -44,10 +44,11 @@ struct sender {
     uv_loop_t *loop;
     raft_id peer;
     char *address;
-    struct call *call;       /* The attempt that is under way */
-    uv_tcp_t *stream;        /* NULL: not connected */
-    struct channel *channel; /* NULL: not connected by TLS */
-    char unexpected[8];      /* What the peer sends: nothing */
+    bool names_no_incarnation; /* The last preamble did not */
+    struct call *call;         /* The attempt that is under way */
+    uv_tcp_t *stream;          /* NULL: not connected */
+    struct channel *channel;   /* NULL: not connected by TLS */
+    char unexpected[8];        /* What the peer sends: nothing */
     uv_timer_t pause;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
     unsigned n_passed;     /* How often an attempt has given up one of the name's addresses */
@@ -377,14 +378,40 @@ static void sender_close(struct sender **link)
     uv_close((uv_handle_t *)&sender->pause, on_pause_closed);
 }
 
-/* A peer at another address gets another sender. */
-static struct sender *sender_for(struct senders *senders, raft_id peer, const char *address)
+static struct sender **sender_find(struct senders *senders, raft_id peer)
 {
     struct sender **link = &senders->first;
     while (*link != NULL && (*link)->peer != peer) {
         link = &(*link)->next;
     }
-    if (*link != NULL && strcmp((*link)->address, address) == 0) {
+    return link;
+}
+
+void senders_introduced(struct senders *senders, const struct preamble *preamble)
+{
+    struct sender *sender = *sender_find(senders, preamble->destination);
+    if (sender != NULL) {
+        sender->names_no_incarnation = preamble->incarnation == 0;
+    }
+}
+
+/* Any directory admits a preamble that names no incarnation, even an empty one in the place of a voter's. So such a
+ * connection is good only while a new one would name none either. */
+static bool is_outdated(struct sender *sender)
+{
+    if (!sender->names_no_incarnation) {
+        return false;
+    }
+    struct preamble preamble = {.kind = PREAMBLE_RAFT, .destination = sender->peer};
+    sender->senders->calls.introduce(sender->senders->calls.context, sender->peer, &preamble);
+    return preamble.incarnation != 0;
+}
+
+/* A peer at another address gets another sender. */
+static struct sender *sender_for(struct senders *senders, raft_id peer, const char *address)
+{
+    struct sender **link = sender_find(senders, peer);
+    if (*link != NULL && strcmp((*link)->address, address) == 0 && !is_outdated(*link)) {
         return *link;
     }
     if (*link != NULL) {

@@ -30,5 +30,7 @@ struct senders {
 int senders_send(struct senders *senders, const struct raft_message *message, wire_done done,
                  void *owner);
 void senders_close(struct senders *senders);
+/* calls.introduce reports each preamble that it has made. */
+void senders_introduced(struct senders *senders, const struct preamble *preamble);
 
 #endif

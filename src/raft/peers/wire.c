@@ -63,6 +63,7 @@ static void introduce(void *context, raft_id peer, struct preamble *preamble)
     preamble->source = wire->id;
     memcpy(preamble->address, wire->address, sizeof(wire->address));
     wire->callbacks->introduce(wire->context, peer, preamble);
+    senders_introduced(&wire->senders, preamble);
 }
 
 int wire_open(uv_loop_t *loop, const char *listen, struct tls *tls,

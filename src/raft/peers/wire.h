@@ -21,7 +21,8 @@ struct tls;
 struct wire_callbacks {
     /* Whether to accept a connection with this preamble. Its destination is not checked yet. */
     bool (*admit)(void *context, const struct preamble *preamble);
-    /* Sets the cluster, the incarnation and the confirmed entry for a connection to that node. */
+    /* Sets the cluster, the incarnation and the confirmed entry for a connection to that node. While it
+     * names no incarnation, it is asked again for each message. */
     void (*introduce)(void *context, raft_id destination, struct preamble *preamble);
     /* A connection of the kind PREAMBLE_STATE was admitted. Takes ownership of the descriptor. To use it, the callback needs wire_channel_take. */
     void (*serve_state)(void *context, const struct preamble *preamble, int fd);

@@ -28,6 +28,9 @@ struct end {
     struct raft_message last; /* Without what it pointed to */
     size_t payload_bytes;
     unsigned char first_byte, last_byte;
+    uint64_t expects;  /* The incarnation that it names in its calls */
+    uint64_t expected; /* The one that its last caller named */
+    unsigned n_calls;
 };
 
 struct fixture {
@@ -41,6 +44,10 @@ struct fixture {
 
 static bool admit(void *context, const struct preamble *preamble)
 {
+    struct end *end = context;
+
+    end->expected = preamble->incarnation;
+    end->n_calls++;
     return preamble->source != STRANGER;
 }
 
@@ -48,6 +55,7 @@ static void introduce(void *context, raft_id destination, struct preamble *pream
 {
     assert_int_equal(preamble->destination, destination);
     preamble->cluster_id = 7;
+    preamble->incarnation = ((struct end *)context)->expects;
 }
 
 static void received(void *context, struct raft_message *message)
@@ -378,6 +386,21 @@ static void a_peer_at_a_new_address_gets_its_messages_there(void **state)
     close(listener);
 }
 
+/* The peer may have lost its disk. It would vote, and confirm entries, for the member that it was. */
+static void a_connection_that_named_no_incarnation_ends_when_one_is_expected(void **state)
+{
+    struct fixture *fixture = *state;
+
+    end_open(fixture, &fixture->peer, PEER);
+    for (unsigned n = 1; n <= 4; n++) {
+        fixture->self.expects = n <= 2 ? 0 : 42;
+        send_term(fixture, n);
+        wait_received(fixture, &fixture->peer, n);
+        assert_int_equal(fixture->peer.expected, fixture->self.expects);
+    }
+    assert_int_equal(fixture->peer.n_calls, 2);
+}
+
 static void half_a_message_does_no_harm(void **state)
 {
     struct fixture *fixture = *state;
@@ -468,6 +491,7 @@ int main(void)
         TEST(a_slow_peer_delays_nobody_and_its_end_gives_up_what_waits),
         TEST(a_peer_that_answers_on_the_same_connection_is_left),
         TEST(a_peer_at_a_new_address_gets_its_messages_there),
+        TEST(a_connection_that_named_no_incarnation_ends_when_one_is_expected),
         TEST(half_a_message_does_no_harm),
         TEST(bytes_that_are_no_message_end_the_connection),
         TEST(a_message_sent_as_the_pause_ends_opens_no_second_connection),
