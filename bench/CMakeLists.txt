@@ -112,7 +112,7 @@ set_tests_properties(bench/report PROPERTIES LABELS bench TIMEOUT 1800)
 # The part of bench/server that has most peers, small.
 add_test(NAME bench/server_random
          COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/server_smoke ${PROJECT_BINARY_DIR})
-set_tests_properties(bench/server_random PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4 COST 2000)
+set_tests_properties(bench/server_random PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4)
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.
 foreach(part hot range warm cold stream memory curve simulate)
@@ -120,4 +120,5 @@ foreach(part hot range warm cold stream memory curve simulate)
            COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
   set_tests_properties(bench/tiers_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 2)
 endforeach()
-set_tests_properties(bench/tiers_hot bench/tiers_stream PROPERTIES COST 900) # They take long: start them early
+
+tierkv_tests_mark_slow()

@@ -1,6 +1,4 @@
-# tests/unit/PATH/x_test.c tests PATH/x.c; each is one program. Labels: unit, integration, crash (those that
-# kill), concurrent (worth a run under ThreadSanitizer), long (not run under AddressSanitizer: what they add
-# is disturbance, and shorter ones run the same code), static (no program of ours runs).
+# tests/unit/PATH/x_test.c tests PATH/x.c; each is one program. docs/testing.md explains the labels.
 # PROCESSORS counts in halves: 2 for a test that computes, 1 for a test that mostly waits.
 include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include
                     ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tiers ${CMAKE_CURRENT_SOURCE_DIR})
@@ -78,10 +76,6 @@ target_link_options(simulation_of_drivers INTERFACE LINKER:--wrap=state_cluster_
 add_library(server_fixture OBJECT unit/http/fake_replica.c unit/http/raw_client.c)
 target_link_libraries(server_fixture PUBLIC testlib ${libs_http})
 
-set(points_stride 3)
-if(TIERKV_SANITIZE)
-  set(points_stride 9)
-endif()
 # For each program; against those that hang. The longest take a minute of processor time, of which a busy
 # machine gives them a tenth.
 set(time_max_s 1800)
@@ -123,6 +117,10 @@ foreach(source ${unit_sources})
   file(RELATIVE_PATH folder ${CMAKE_CURRENT_SOURCE_DIR}/unit ${folder})
   string(REGEX REPLACE "/.*" "" module ${folder})
   string(REPLACE "/" "_" program ${folder}_${name})
+  # They calculate, at length, and have little to do with memory.
+  if(TIERKV_SANITIZE AND program MATCHES "(observer_(cache_model|observer)|simulate_simulator)_test$")
+    continue()
+  endif()
   add_executable(${program} ${source})
   file(STRINGS ${source} stubs REGEX "include \"unit/client/(stub|story)")
   if(stubs)
@@ -166,13 +164,9 @@ foreach(source ${unit_sources})
   add_test(NAME unit/${folder}/${name} COMMAND ${program})
   set_tests_properties(unit/${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 2
                        ENVIRONMENT "${environment}")
-  # Every third point, others in each run, and fewer under sanitizers; tests/soak tries all.
-  if(name MATCHES "^(crash_points|faults|takeover)_test$")
-    set_property(TEST unit/${folder}/${name} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=${points_stride})
-  endif()
-  # They calculate, at length, and have little to do with memory.
-  if(program MATCHES "(observer_(cache_model|observer)|simulate_simulator)_test$")
-    set_property(TEST unit/${folder}/${name} APPEND PROPERTY LABELS long)
+  # Under a sanitizer every ninth point, others in each run. The release build tries them all.
+  if(TIERKV_SANITIZE AND name MATCHES "^(crash_points|faults|takeover)_test$")
+    set_property(TEST unit/${folder}/${name} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=9)
   endif()
   # Those on faults and simulations run on one thread.
   if(module IN_LIST concurrent_modules AND NOT faults AND NOT simulated AND NOT program IN_LIST single_threaded_tests
@@ -181,24 +175,18 @@ foreach(source ${unit_sources})
     add_dependencies(concurrent_tests ${program})
   endif()
   string(REGEX REPLACE "^tiers_|_test$" "" subject ${program})
-  if(subject IN_LIST tests_without_io_uring)
+  # A sanitizer sees those that use the fallback directly. The others reach it through them.
+  if(subject IN_LIST tests_without_io_uring
+     AND (NOT TIERKV_SANITIZE OR subject MATCHES "^(base_uring|cold_reader|cold_write|log_disk)$"))
     set(second unit/${folder}/${name}_without_io_uring)
     add_test(NAME ${second} COMMAND without_io_uring $<TARGET_FILE:${program}>)
     get_test_property(unit/${folder}/${name} LABELS labels)
     set_tests_properties(${second} PROPERTIES LABELS "${labels}" TIMEOUT ${time_max_s} PROCESSORS 2
                          ENVIRONMENT "${environment}")
-    set_property(TEST ${second} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=9)
-    if(NOT subject MATCHES "^(base_uring|cold_reader|cold_write|log_disk)$")
-      set_property(TEST ${second} APPEND PROPERTY LABELS long)
-    endif()
   endif()
 endforeach()
 add_dependencies(concurrent_tests without_io_uring)
 
-set(long_tests backup_interrupted_test backup_refused_test backup_test copied_test crash_test etcd_cluster_test
-               fenced_test fitness_test forward_test founding_test full_disk_test hosts_test io_uring_refused_test
-               lease_test membership_test partition_test removed_test strangers_test tierbench_replay_test
-               tierbench_run_test tiers_test versions_test watch_test)
 # Integration tests start real tierkvd processes; the programs' paths come in by definition.
 file(GLOB integration_sources CONFIGURE_DEPENDS integration/*_test.c)
 if(TARGET tierkvd)
@@ -229,9 +217,6 @@ foreach(source ${integration_sources})
   add_test(NAME integration/${name} COMMAND integration_${name})
   set_tests_properties(integration/${name} PROPERTIES LABELS integration TIMEOUT ${time_max_s}
                        ENVIRONMENT "${environment}")
-  if(name IN_LIST long_tests)
-    set_property(TEST integration/${name} APPEND PROPERTY LABELS long)
-  endif()
   # They keep their nodes under load.
   if(name MATCHES "^(backup.*|crash|full_disk|history|hosts|memory|peers_tls|tiers|vanish|versions|watch)_test$")
     set_property(TEST integration/${name} PROPERTY PROCESSORS 2)
@@ -253,7 +238,7 @@ if(TARGET tierkvd)
   target_compile_options(chaos PRIVATE ${test_code_options})
   add_dependencies(chaos tierkvd)
   add_test(NAME chaos COMMAND chaos 2)
-  set_tests_properties(chaos PROPERTIES LABELS "chaos;slow" TIMEOUT ${time_max_s} SKIP_RETURN_CODE 77
+  set_tests_properties(chaos PROPERTIES LABELS chaos TIMEOUT ${time_max_s} SKIP_RETURN_CODE 77
                        ENVIRONMENT "${environment}")
 endif()
 
@@ -275,19 +260,18 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=log_open,--wrap=log_close,--wrap=log_trim)
 add_executable(sim sim/sim_main.c)
 target_link_libraries(sim PRIVATE simulation_of_nodes)
-add_executable(sim_test sim/sim_test.c)
-target_link_libraries(sim_test PRIVATE simulation_of_nodes)
 # Sanitizers take their time; so many seeds reach everything that is counted.
 if(TIERKV_SANITIZE)
   add_test(NAME sim/stories COMMAND sim --seeds 40)
 else()
   add_test(NAME sim/stories COMMAND sim --seeds 100 --covers)
+  add_test(NAME sim/few_stories COMMAND sim --seeds 25 --first 101)
+  add_executable(sim_test sim/sim_test.c)
+  target_link_libraries(sim_test PRIVATE simulation_of_nodes)
+  add_test(NAME sim/sim_test COMMAND sim_test)
+  set_tests_properties(sim/few_stories sim/sim_test PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 2)
 endif()
-add_test(NAME sim/sim_test COMMAND sim_test)
-set_tests_properties(sim/stories sim/sim_test PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 2
-                     ENVIRONMENT "${environment}")
-set_property(TEST sim/stories PROPERTY PROCESSORS 4)
-set_property(TEST sim/sim_test APPEND PROPERTY LABELS long)
+set_tests_properties(sim/stories PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 4 ENVIRONMENT "${environment}")
 
 add_test(NAME static/include_rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/include_rules)
 add_test(NAME static/include_rules_self_test
@@ -327,21 +311,6 @@ if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
   set_tests_properties(browser/report PROPERTIES LABELS browser TIMEOUT ${time_max_s})
 endif()
 
-# A fresh tree knows no times. The longest tests start first, so that none runs alone at the end.
-get_directory_property(tests TESTS)
-set(cost 1000)
-foreach(test sim/stories unit/raft/transfer/transfer_test integration/watch_test integration/membership_test
-             integration/hosts_test integration/cluster_test sim/sim_test unit/tiers/faults_test
-             unit/tiers/engine_test unit/tiers/observer/cache_model_test install/libraries integration/vanish_test
-             integration/partition_test integration/forward_test integration/versions_test integration/lease_test
-             integration/etcd_rights_test unit/tiers/damage_test unit/tiers/reader/range_test
-             unit/tiers/warm/scrub_test)
-  if(test IN_LIST tests)
-    set_property(TEST ${test} PROPERTY COST ${cost})
-    math(EXPR cost "${cost} - 1")
-  endif()
-endforeach()
-
 if(TIERKV_FUZZ)
   add_custom_target(fuzzers)
   file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/*_fuzz.c)
@@ -361,3 +330,5 @@ if(TIERKV_FUZZ)
 endif()
 
 add_subdirectory(unit/bench/tierbench/plugin)
+add_dependencies(quick_tests sim without_io_uring)
+tierkv_tests_mark_slow()
