@@ -14,7 +14,7 @@
 /* More than a node can keep in memory and in its warm tier, if a disk takes nothing. */
 #define BEYOND_TIERS_BYTES (4u << 20)
 #define SOME_BYTES         (100u << 10)
-#define WRITING_MS_MAX     15000
+#define SLOW_BYTES_PER_MS  128
 
 struct blow {
     const char *name;
@@ -38,7 +38,8 @@ static size_t other_voter(struct blow *blow)
  * standstill of all writes is a hang. */
 static void expect_writes(const struct blow *blow, uint64_t bytes)
 {
-    const uint64_t goal = ballast_written() + bytes, until_ms = clock_now_ms() + WRITING_MS_MAX;
+    const uint64_t goal = ballast_written() + bytes,
+                   until_ms = clock_now_ms() + bytes / SLOW_BYTES_PER_MS;
 
     ballast_hurry_until(goal);
     do {
