@@ -192,11 +192,9 @@ static volatile sig_atomic_t signal_target;
 
 static void signal_pass(int number)
 {
-    const int error = errno;
     if (signal_target > 0) {
         kill(signal_target, number);
     }
-    errno = error;
 }
 
 bool job_start(char **arguments, struct job_limits limits, uint64_t grace_ms, struct job *ret_job)
