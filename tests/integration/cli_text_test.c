@@ -57,15 +57,20 @@ static const char *tierkv(const char *const arguments[])
     return result.output;
 }
 
-/* Types the keys and Enter. Returns whether the line has printed the value. */
+/* Types the keys and Enter at a new shell. Returns whether the line has printed the value. */
 static bool line_gets_value(const char *keys)
 {
-    const size_t from = terminal.n_awaited;
+    terminal_open((const char *const[]){"/bin/bash", "--norc", "-i", NULL}, &terminal);
+    terminal_type(&terminal, "PS1='[rea''dy]' PS2=$PS1; source '" COMPLETION_PATH "'\n");
+    terminal_await(&terminal, "[ready]");
     terminal_type(&terminal, keys);
     terminal_type(&terminal, "\n");
+    terminal_await(&terminal, "\n");
     terminal_await(&terminal, "[ready]");
+    kill(terminal.pid, SIGKILL);
+    terminal_close(&terminal);
     assert_int_equal(access("ran", F_OK), -1);
-    return strstr(terminal.shown + from, "the value") != NULL;
+    return strstr(terminal.shown, "the value") != NULL;
 }
 
 static void a_completed_key_is_one_word_in_any_quotes(void **state)
@@ -81,20 +86,14 @@ static void a_completed_key_is_one_word_in_any_quotes(void **state)
     put("ee'", "the value");
     put("ff\"", "the value");
     put("g\n>ran $x/y z", "the value");
-    terminal_open((const char *const[]){"/bin/bash", "--norc", "-i", NULL}, &terminal);
-    line_gets_value("PS1='[rea''dy]' PS2=$PS1; source '" COMPLETION_PATH "'");
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         /* Completion waits only a second for the node, and a busy machine may need more. */
         for (int tries = 0; !line_gets_value(lines[i]); tries++) {
             if (tries == 20) {
-                fail_msg("%s: %s", lines[i], terminal.shown + terminal.n - 400);
+                fail_msg("%s: %s", lines[i], terminal.shown);
             }
-            terminal_type(&terminal, "\x03");
-            terminal_await(&terminal, "[ready]");
         }
     }
-    terminal_type(&terminal, "exit 0\n");
-    assert_int_equal(terminal_close(&terminal), 0);
 }
 
 static void no_key_is_offered_that_would_change_the_line(void **state)
