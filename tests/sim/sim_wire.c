@@ -35,6 +35,10 @@ int wire_port(const struct wire *wire)
     return 0;
 }
 
+void wire_queue(struct wire *wire)
+{
+}
+
 int wire_start(struct wire *wire, raft_id id, const char *address)
 {
     wire->node->endpoint.up = true;
