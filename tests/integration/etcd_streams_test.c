@@ -261,6 +261,27 @@ static void a_lease_outlasts_an_election(void **state)
         (struct http_request){.method = "DELETE", .address = address, .path = "/lease/61"});
 }
 
+/* ---- Locks ---- */
+
+/* The call is freed before its request, which AddressSanitizer watches. */
+static void a_client_of_http_2_that_leaves_gives_up_its_place_at_a_lock(void **state)
+{
+    static const char body[] = "{\"name\":\"bA==\",\"lease\":114}";
+    const int fd = wire_connect(cluster_address(cluster, 0));
+    unsigned char frames[2 * WIRE_REQUEST_BYTES_MAX];
+    size_t n = wire_request(frames, 0, 1, "POST", "/v3/lock/lock");
+
+    change("POST", "/v3/lease/grant", "{\"ID\":113,\"TTL\":600}");
+    change("POST", "/v3/lease/grant", "{\"ID\":114,\"TTL\":600}");
+    change("POST", "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":113}");
+    n += wire_frame(frames + n, WIRE_DATA, WIRE_END_STREAM, 1, body, strlen(body));
+    assert_true(wire_http2_begin(fd, 65535) && wire_write(fd, frames, n));
+    WAIT_UNTIL(http_get_status(address, "/key/l/72") == 200);
+    close(fd);
+    WAIT_UNTIL(http_get_status(address, "/key/l/72") == 404);
+    change("DELETE", "/lease/113", NULL);
+}
+
 /* ---- WebSocket ---- */
 
 static void a_websocket_renews_leases(void **state)
@@ -410,6 +431,7 @@ int main(void)
         TEST(thousands_of_renewals_are_answered_in_order, by_grpc),
         TEST(a_message_beyond_the_limit_ends_a_websocket, by_websocket),
         cmocka_unit_test(a_lease_outlasts_an_election),
+        cmocka_unit_test(a_client_of_http_2_that_leaves_gives_up_its_place_at_a_lock),
         cmocka_unit_test(a_websocket_renews_leases),
         cmocka_unit_test(only_allowed_pages_open_a_websocket),
         cmocka_unit_test(a_quiet_watch_hears_of_progress_and_of_the_stop),

@@ -34,6 +34,7 @@ static void key_abandon(struct steps *steps)
 void steps_close(struct steps *steps)
 {
     if (steps->call.abandoned.n > 0 && steps->request->waits) {
+        steps->request->vanished = NULL; /* It may outlive the steps */
         key_abandon(steps);
     }
     if (steps->reading) {
