@@ -204,8 +204,13 @@ foreach(source ${integration_sources})
   endif()
   add_executable(integration_${name} ${source})
   target_link_libraries(integration_${name} PRIVATE testlib tierkv_client)
-  if(name MATCHES "rights_test$") # They compare their probes with the tables of the APIs
+  if(name MATCHES "(rights|valid_requests)_test$") # They compare their requests with the tables of the APIs
     target_link_libraries(integration_${name} PRIVATE ${libs_api})
+  endif()
+  if(name STREQUAL "valid_requests_test")
+    file(GLOB generators CONFIGURE_DEPENDS integration/valid_requests/*.c)
+    target_sources(integration_${name} PRIVATE ${generators})
+    target_compile_options(integration_${name} PRIVATE -Wno-missing-field-initializers) # In its tables
   endif()
   target_compile_options(integration_${name} PRIVATE ${test_code_options})
   target_compile_definitions(integration_${name} PRIVATE TIERKVD_PATH="$<TARGET_FILE:tierkvd>"

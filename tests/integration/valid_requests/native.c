@@ -1,0 +1,84 @@
+/* The native API: see generators.h. No request makes an administrator, or names a member that runs, but to hand over
+ * the leadership. */
+#include "generators.h"
+
+/* clang-format off */
+const struct word native_words[] = {
+    {"key", "^($folder/(0|1|2|3|4|5|6|7)|a|b|a/x/(0|1)|$lock|#511|%FF%00|a%20b)"},
+    {"folder", "a|a|b|c"},
+    {"prefix", "^($folder/|$folder||a/x|lock|#511|%FF)"},
+    {"lock", "lock/(0|1)"},
+    {"value", "^(v(0|1|2)||#100|#3000|#3000|#20000|#70000|#300000)"},
+    {"small", "^(v(0|1|2)||#100|#3000)"},
+    {"flag", "^(true|false)"},
+    {"lease", "1|2|3|4|5|6"},
+    {"own_lease", "$lease", "\"lease\":\""},
+    {"fence", "@", "{\"token\":"},
+    {"next", "unknown", "\"next\":\""},
+    {"token_id", "0123456789abcdef", "\"id\":\""},
+    {"ttl", "1s|1s|2s|1h"},
+    {"wait", "0ms|1ms|30ms|300ms|2s|10m"},
+    {"level", "~(level=(default|consistent|stale)&|level=stale&max_stale=(1ms|10s)&)"},
+    {"change", "~(~(dry_run&)~(locked=$lock&token=$fence&))"},
+    {"author", "~(tierkv-by: ann\n)~(idempotency-key: (0|1|2|3)(0|1|2|3)\n)"},
+    {"conditions", "$author~(if-match: '@'\n|if-none-match: '@'\n|if-(none-|)match: \\*\n)"},
+    {"watch", "/watch?(key=$key|prefix=$prefix)&(after=@&|after=@&|initial=true&|)~(wait=$wait)"},
+    {"if", "{('key':'$key'|'key_base64':<$key>),~('not':$flag,)('revision':@|'created':@|'version':(0|1|2)|"
+           "'value':'$small'|'value_base64':<$small>|'exists':(true|false)|'lease':'$own_lease'|'token':$fence)},"},
+    {"then", "{^(('put':'$key'|'put_base64':<$key>),('value':'$value'|'value_base64':<$small>),~('flags':7,)"
+             "~('ttl':'$ttl'|'lease':'$own_lease')|'delete':'$key'|'delete_base64':<$key>|"
+             "'delete':'$folder/','prefix':true)},|{('get':'$key'|'get_base64':<$key>)},"},
+    {"member", "{'id':'spare','httpAddr':'$spare','raftAddr':'$spare'}"},
+    {"user", "ann|bob|anonymous"},
+    {"role", "app|ops"},
+    {"rights", "^(['read','write','watch','lock']|['read']|['watch']|['write','lock']|['read','watch'])"},
+    {"grants", "{~('allow':['monitor'],)'grants':[{^('prefix':''|'prefix':'$folder/'|'key':'a/0'|'from':'a','to':'c'|"
+               "'from_base64':<b>),'allow':$rights},~({('service':'web'|'service_prefix':''),'allow':['read','write']})]}"},
+    {0},
+};
+
+const struct generator native_generators[] = {
+    {60, "PUT /key/$key?$change~(ttl=(20ms|$ttl)&|lease=$own_lease&)~(flags=(1|18446744073709551615))", "$value",
+     .headers = "$conditions"},
+    {10, "PUT /key/cold/(0|1|2|3|4|5|6|7)(0|1|2|3)", "#70000"}, /* More than memory and warm tier hold */
+    {4, "PUT /key/$key?from=@", .headers = "$conditions"},
+    {10, "DELETE /key/$key?$change", .headers = "$conditions"},
+    {15, "POST /key", "{'a/(0|1|2|3)':'$value','b/(0|1|2|3)':(1.5|true|[1,{}]|'$small'),~('c/(0|1|2|3)':'$value')}",
+     .headers = "$author"},
+    {2, "POST /key?rows", "{'keys':[{'key':'a/0','value':'$small',~('flags':3)},{'key_base64':<b/%FF>,'value_base64':<$small>}]}"},
+    {3, "DELETE /key?^(prefix=$folder/|prefix=$prefix&all=true)"},
+    {15, "^(GET|HEAD) /key/^($key|cold/(0|1|2|3)0)?$level~(raw&|meta&)~(revision=@)",
+     .headers = "~(accept: application/octet-stream\n)~(if-none-match: '@'\n)"},
+    {8, "^(GET|HEAD) /key/$key?$level~(raw&|meta&)^(after=(0|@)&|)wait=$wait", NULL, WAITS, "~(if-none-match: '@'\n)"},
+    {12, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|2|10000)&)~(values=false&)~(delimiter=/&)~(revision=@)"},
+    {6, "GET /key?limit=(1|2)&(prefix=$folder/&values=$flag&~(delimiter=/)|prefix=&values=false|next=$next)"},
+    {6, "^(GET|HEAD) /history/$key?$level~(limit=(1|1000)&)~(before=@)"},
+    {8, "^(GET|HEAD) $watch", NULL, WAITS},
+    {10, "^(GET|HEAD) $watch", NULL, WAITS, "accept: text/event-stream\n~(last-event-id: @\n)"},
+    {15, "POST /txn", "{'if':[~(*($if))],'then':[$then~(*($then))],~('else':[*($then)])}", .headers = "$author"},
+
+    {6, "POST /lease", "{'ttl':'$ttl',^('lease':'$lease'|)}"},
+    {5, "(POST|GET|GET|HEAD|DELETE) /lease/$own_lease"},
+    {6, "POST /lock/^($lock|$key)", "{('ttl':'$ttl',|'lease':'$own_lease',|)('wait':'$wait',|)"
+                                     "~('value':'$small'|'value_base64':<%FF>)}", WAITS},
+    {3, "DELETE /lock/$lock?lease=$own_lease"},
+
+    {3, "^(GET|HEAD) /(livez|readyz|readyz?exclude=no_space|leader|status|metrics|members|tiers|tiers/curve)"},
+    {1, "GET /tiers/cost?~(latency_us=(1|50|9000)&)~(quantile=0.99&)~(memory=4&ssd=0.1&hdd=0.02&)"
+        "~(memory_us=1&ssd_us=90&hdd_us=7000)"},
+    {1, "GET /backup?~(level=(stale|consistent)&)~(id=(1|2)&~(part=(0|1|9)))"},
+    {1, "POST /(join|observers|members/spare/replace?~(force=true))", "$member", WAITS},
+    {1, "(DELETE /members/spare|POST /members/spare/(promote|demote))?~(force=true)", NULL, WAITS},
+    {1, "POST /transfer", "^({'id':'spare'}|{'id':'n(0|1)'}|)", WAITS},
+
+    {1, "POST /login", "{'user':'$user','password':'secret'}"},
+    {1, "PUT /whoami/password", "{'password':'secret'}"},
+    {2, "^(GET|HEAD) /(whoami|auth|users|users/$user|roles|roles/$role)"},
+    {1, "PUT /auth", "{'enabled':(true|false)}"},
+    {3, "PUT /users/^(ann|$user)", "{'roles':['app',~('ops')],~(~('password':('secret'|null)))}"},
+    {3, "POST /users/ann/tokens", "{~('label':'ci',)^('secret':'" USER_TOKEN "'|)}"},
+    {1, "(DELETE /users/$user~(/tokens/$token_id)|(PUT|DELETE) /users/$user/roles/$role|DELETE /roles/$role)"},
+    {3, "^(PUT /roles/$role|POST /roles/$role/(grant|revoke))", "$grants"},
+    {0},
+};
+/* clang-format on */
