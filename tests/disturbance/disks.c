@@ -185,7 +185,11 @@ void disk_fill(struct disk *disk, uint64_t left_bytes)
 
 void disk_free(struct disk *disk)
 {
+    const int fd = open(disk->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
     assert_int_equal(unlink(disk->filler), 0);
+    assert_int_equal(fsync(fd), 0); /* Or a power cut would bring the filler back */
+    close(fd);
 }
 
 /* ---- Failing ---- */
