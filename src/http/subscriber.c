@@ -53,7 +53,6 @@ static void delivered(struct watcher *watcher, struct watch_page *page)
         subscriber->type->failed(subscriber, refusal, 0);
         return;
     }
-    subscriber->from_now = false;
     if (subscriber->wants_previous && !is_told && !subscriber->plain && former_is_needed(page)) {
         former_ask(subscriber, page);
         return;
@@ -67,11 +66,6 @@ static void failed(struct watcher *watcher, int reason, uint64_t oldest)
 {
     struct subscriber *subscriber = (struct subscriber *)watcher;
 
-    if (reason == HUB_COMPACTED && subscriber->from_now) {
-        /* This node keeps no history. What came before the feed began came before the answer. */
-        watcher_restart(hub_of(subscriber), watcher, subscriber_applied(subscriber->loop));
-        return;
-    }
     subscriber->type->failed(subscriber, reason, oldest);
 }
 
@@ -84,9 +78,9 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
     subscriber->type = type;
     subscriber->loop = loop;
     subscriber->allowed_version = 0;
-    subscriber->from_now = after == UINT64_MAX;
+    watching_subscribe(loop->watching); /* First: the feed must have what follows the position */
     return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,
-                       subscriber->from_now ? subscriber_applied(loop) : after);
+                       after == UINT64_MAX ? subscriber_applied(loop) : after);
 }
 
 void subscriber_remove(struct subscriber *subscriber)

@@ -35,8 +35,7 @@ struct subscriber {
     uint64_t until_ms; /* When the caller's login ends, in Unix time; 0: never */
 
     /* For subscriber.c */
-    bool from_now; /* It has named no revision, and got nothing yet */
-    bool plain;    /* The next page comes without earlier versions: the history has none */
+    bool plain; /* The next page comes without earlier versions: the history has none */
     uint64_t allowed_version; /* Of the grants that allow it, plus 1 */
     h2o_linklist_t former;
 };

@@ -66,15 +66,18 @@ static void begin_ask(struct watching *watching)
     watching->begin_ms = watching->asking ? 0 : clock_now_ms() + BEGIN_AGAIN_MS;
 }
 
-static void hub_begins(void *context)
+void watching_subscribe(struct watching *watching)
 {
-    struct watching *watching = context;
-
     if (!watching->subscribed) {
         watching->subscribed = true;
         server_watch(watching->loop->server, true);
     }
-    begin_ask(watching);
+}
+
+static void hub_begins(void *context)
+{
+    watching_subscribe(context);
+    begin_ask(context);
 }
 
 static void hub_reads(void *context, struct hub_reading *reading)

@@ -44,6 +44,9 @@ struct watching {
     h2o_linklist_t catch_ups; /* Those that the replica has answered */
 };
 
+/* Makes the feed run. On a node without a history it has every change that is not applied yet. */
+void watching_subscribe(struct watching *watching);
+
 /* Takes over the operation, which may be NULL. Returns 0, or a REPLICA_ code: the question stays with the
  * caller. */
 int watching_ask(struct watching *watching, struct replica_operation *operation,

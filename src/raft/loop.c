@@ -72,10 +72,11 @@ static bool is_watched(const struct replica *replica)
     return atomic_load_explicit(&replica->loop.watched, memory_order_relaxed);
 }
 
-/* Whether somebody wants to know which keys change. */
+/* Whether somebody wants to know which keys change. A watcher may come while an entry is applied, and without a
+ * history nothing else could tell it of that entry. */
 static bool is_observed(const struct replica *replica)
 {
-    return is_watched(replica) || replica->locks.n > 0;
+    return is_watched(replica) || replica->locks.n > 0 || replica->historian.history == NULL;
 }
 
 static void lease_changed(void *context, const struct state_lease *lease)
@@ -162,6 +163,8 @@ static void changes_tell(struct replica *replica, const struct state_effects *ef
         return;
     }
     loop->revision = effects->revision;
+    /* A new watcher either has seen this revision as applied, or is seen here. */
+    atomic_thread_fence(memory_order_seq_cst);
     if (loop->observed && is_watched(replica)) {
         replica->options.on_changes(replica->options.context,
                                     effects->changes_lost    ? NULL

@@ -1,7 +1,9 @@
 /* Every revision reaches the history and the watchers: across a kill, and if it has changed no key. */
 #include "lib/cluster.h"
 #include "lib/http.h"
+#include "lib/load.h"
 #include "lib/process.h"
+#include "lib/random.h"
 #include "lib/wait.h"
 
 #include <inttypes.h>
@@ -80,12 +82,32 @@ static void a_revision_without_a_key_moves_watches_on(void **state)
     cluster_stop(cluster);
 }
 
+/* The first watcher of a node may come while an entry is applied. */
+static void without_a_history_a_watch_from_now_begins_among_writes(void **state)
+{
+    cluster = cluster_start(1, (const char *const[]){"--history-bytes=0", NULL});
+    struct load *load = load_start(&(struct load_options){.endpoints = cluster_endpoints(cluster),
+                                                          .n_threads = 8,
+                                                          .n_keys = 100,
+                                                          .value_bytes = 64,
+                                                          .timeout_ms = 60000,
+                                                          .seed = random_seed()});
+    load_wait(load, 100, 60000);
+    const bool was_told =
+        http_says(cluster_address(cluster, 0), "/watch?prefix=&wait=60s", 200, "\"key\"");
+    load_free(load);
+    assert_true(was_told);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(the_history_outlasts_a_kill_while_the_engine_is_full,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_revision_without_a_key_moves_watches_on, cluster_teardown),
+        cmocka_unit_test_teardown(without_a_history_a_watch_from_now_begins_among_writes,
+                                  cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

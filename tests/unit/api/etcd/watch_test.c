@@ -157,12 +157,28 @@ static void progress_falls_due_while_watches_wait_for_earlier_values(void **stat
     client_close(client);
 }
 
+static void a_watch_from_now_hears_of_changes_that_it_has_missed(void **state)
+{
+    struct fixture *f = start_held(state, 60000);
+    struct client *client = client_open(f, 65535, "{\"create_request\":{" RANGE "}}");
+
+    answer_next(f); /* Where the feed begins */
+    WAIT_UNTIL(heard(client, "\"created\"") == 1);
+    feed_put(f->feed, NULL, 0, 100); /* They are lost */
+    fake_replica_wait_held(f->replica, 1);
+    fake_replica_answer(f->replica, 0, REPLICA_NO_HISTORY);
+    fake_replica_release(f->replica);
+    WAIT_UNTIL(heard(client, "compact_revision") == 1);
+    client_close(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(no_progress_is_told_after_the_last_message),
         TEST(a_failure_waits_for_the_message_before_it),
         TEST(progress_falls_due_while_watches_wait_for_earlier_values),
+        TEST(a_watch_from_now_hears_of_changes_that_it_has_missed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
