@@ -65,6 +65,20 @@ static bool is_urgent(const struct historian *historian)
     return historian->limit <= historian->urgent || historian->pressed_ms != 0;
 }
 
+/* The last entry that the log's files have as it was committed. Behind it they may have entries that a later
+ * leader has replaced: in memory already, or in the state alone, if a crash came before the write. A log that
+ * ends in the present term has none of the second kind. */
+static raft_index last_readable(const struct driver *driver)
+{
+    const struct log_cache *log = &driver->log;
+    const bool follows = log_cache_has(log, log->last) &&
+                         log_cache_at(log, log->last)->term == driver->raft.current_term;
+    const raft_index committed = follows || driver->committed_seen > driver->applied
+                                     ? driver->applied
+                                     : driver->committed_seen;
+    return committed < driver->raft.last_stored ? committed : driver->raft.last_stored;
+}
+
 static void limit_tell(struct replica *replica, uint64_t limit)
 {
     if (limit != replica->historian.told) {
@@ -92,6 +106,10 @@ static void flush_limit(struct replica *replica)
         historian->pressed_ms = 0;
     }
     historian->limit = limit;
+    if (limit > last_readable(&replica->driver)) { /* It waits for the log, not for its own disk */
+        historian->limited_ms = now;
+        historian->pressed_ms = 0;
+    }
     if (pressed && needed && historian->pressed_ms == 0) {
         historian->pressed_ms = now;
     }
@@ -154,20 +172,6 @@ bool historian_hurry(struct replica *replica, raft_index index)
     historian->urgent = index > historian->urgent ? index : historian->urgent;
     flush_limit(replica);
     return historian->told > index;
-}
-
-/* The last entry that the log's files have as it was committed. Behind it they may have entries that a later
- * leader has replaced: in memory already, or in the state alone, if a crash came before the write. A log that
- * ends in the present term has none of the second kind. */
-static raft_index last_readable(const struct driver *driver)
-{
-    const struct log_cache *log = &driver->log;
-    const bool follows = log_cache_has(log, log->last) &&
-                         log_cache_at(log, log->last)->term == driver->raft.current_term;
-    const raft_index committed = follows || driver->committed_seen > driver->applied
-                                     ? driver->applied
-                                     : driver->committed_seen;
-    return committed < driver->raft.last_stored ? committed : driver->raft.last_stored;
 }
 
 void historian_turn(struct replica *replica)

@@ -107,6 +107,19 @@ static void after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committ
     expect_read_later(replica);
 }
 
+static void a_log_disk_that_hangs_lets_no_flush_overtake_the_history(void **state)
+{
+    struct replica *replica = *state;
+    const struct state_effects effects = {
+        .outcome = "x", .outcome_bytes = 1, .outcome_needed = true};
+
+    replica->driver.committed_seen = 1;
+    historian_applied(replica, 1, 1, &effects);
+    assert_false(historian_hurry(replica, 1));
+    replica->historian.limited_ms -= 60000;
+    assert_false(historian_hurry(replica, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +128,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committed, setup,
             teardown),
+        cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
+                                        setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
