@@ -42,9 +42,15 @@ uint64_t change_wall_clock_ms(void)
     return 0;
 }
 
-uint64_t lease_until_ms(const struct lease *lease, const struct driver *driver)
+bool status_leads(const struct replica *replica)
 {
-    return leads ? UINT64_MAX : 0;
+    return leads;
+}
+
+int driver_read(struct driver *driver, driver_read_done done, void *owner)
+{
+    done(owner, leads ? 0 : RAFT_NOTLEADER, 0);
+    return 0;
 }
 
 int state_leases(struct state *state, state_lease_visit visit, void *context)
