@@ -108,7 +108,7 @@ static void nodes_start(size_t round)
         "--flush-interval=(50ms|1s)",
         "--drain-timeout=(200ms|0ms)",
     };
-    char flag[64];
+    char flag[128];
 
     n_nodes = round == 0 ? 1 : 1 + dice(NODES_MAX);
     cluster = cluster_new(n_nodes, NULL);
