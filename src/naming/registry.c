@@ -9,7 +9,7 @@ struct naming_registry {
     pthread_mutex_t mutex; /* For the next two, and for changes of stamps */
     struct naming_catalog catalog;
     struct naming_listener *listeners;
-    uint64_t first_revision;
+    _Atomic uint64_t first_revision;
     _Atomic uint64_t revision;
     _Atomic uint64_t stamps[NAMING_TOPICS];
 
@@ -23,7 +23,7 @@ struct naming_registry *naming_registry_new(uint64_t revision)
     struct naming_registry *registry = calloc(1, sizeof(*registry));
     if (registry != NULL) {
         pthread_mutex_init(&registry->mutex, NULL);
-        registry->first_revision = revision;
+        atomic_init(&registry->first_revision, revision);
         atomic_init(&registry->revision, revision);
     }
     return registry;
@@ -43,6 +43,11 @@ void naming_registry_touch(struct naming_registry *registry, uint32_t topic)
     const uint64_t group = UINT64_C(1) << topic % NAMING_GROUPS;
     registry->touched[topic / NAMING_GROUPS] |= group;
     registry->touched_groups |= group;
+}
+
+void naming_registry_forget(struct naming_registry *registry, uint64_t revision)
+{
+    atomic_store(&registry->first_revision, revision);
 }
 
 static void topics_stamp(struct naming_registry *registry, uint64_t revision)
@@ -90,10 +95,16 @@ uint64_t naming_registry_read(struct naming_registry *registry, struct naming_ca
     return revision;
 }
 
+uint64_t naming_registry_first(const struct naming_registry *registry)
+{
+    return atomic_load(&registry->first_revision);
+}
+
 uint64_t naming_registry_stamp(const struct naming_registry *registry, uint32_t topic)
 {
     const uint64_t stamp = atomic_load(&registry->stamps[topic]);
-    return stamp != 0 ? stamp : registry->first_revision;
+    const uint64_t first = naming_registry_first(registry);
+    return stamp > first ? stamp : first;
 }
 
 void naming_listener_add(struct naming_registry *registry, struct naming_listener *listener)

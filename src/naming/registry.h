@@ -20,6 +20,8 @@ struct naming_registry *naming_registry_new(uint64_t revision);
 void naming_registry_free(struct naming_registry *registry);
 /* The next publication stamps this topic. */
 void naming_registry_touch(struct naming_registry *registry, uint32_t topic);
+/* From now on nothing is known of the time before `revision`: clients may have seen changes that are lost. */
+void naming_registry_forget(struct naming_registry *registry, uint64_t revision);
 /* The store has reached this revision. Takes over the catalog; NULL: it is unchanged. */
 void naming_registry_publish(struct naming_registry *registry, const struct naming_catalog *catalog,
                              uint64_t revision);
@@ -28,6 +30,8 @@ void naming_registry_publish(struct naming_registry *registry, const struct nami
 
 /* The caller frees the catalog. It has all changes up to the revision that is returned. */
 uint64_t naming_registry_read(struct naming_registry *registry, struct naming_catalog *ret_catalog);
+/* Anything may have changed up to this revision. No stamp is lower. */
+uint64_t naming_registry_first(const struct naming_registry *registry);
 /* A read after this call has the change that set the stamp. */
 uint64_t naming_registry_stamp(const struct naming_registry *registry, uint32_t topic);
 

@@ -321,6 +321,8 @@ static int cluster_change(void *context, const char *key, const void *value, siz
                               : store_row_delete(store, key, strlen(key));
     if (strcmp(key, CLUSTER_KEY_BEFORE) == 0) {
         reset_leap(state);
+    } else if (strcmp(key, CLUSTER_KEY) == 0) {
+        naming_registry_forget(state->names.registry, store->revision);
     }
     return error;
 }

@@ -173,6 +173,78 @@ static void revisions_rise_if_a_copy_of_a_directory_is_used_twice(void **state)
     cluster_stop(cluster);
 }
 
+/* ---- Consul's indexes ---- */
+
+static void consul_put(const struct cluster *cluster, const char *path, const char *body,
+                       char ret_id[37])
+{
+    struct http_answer answer;
+    http_run(
+        &(struct http_request){
+            .method = "PUT", .address = cluster_address(cluster, 0), .path = path, .body = body},
+        &answer);
+    assert_int_equal(answer.status, 200);
+    assert_true(ret_id == NULL || sscanf(answer.body, "{\"ID\":\"%36s", ret_id) == 1);
+    http_free(&answer);
+}
+
+/* A query that blocks is answered with the index that it has named. */
+static uint64_t index_after(const struct cluster *cluster, const char *query, uint64_t index)
+{
+    struct http_answer answer;
+    char path[160];
+    snprintf(path, sizeof(path), "%s&index=%" PRIu64 "&wait=2s", query, index);
+    http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = path}, &answer);
+    const char *text = http_header(&answer, "X-Consul-Index");
+    uint64_t later = 0;
+    if (text == NULL || sscanf(text, "%" SCNu64, &later) != 1 || later <= index) {
+        fail_msg("%s: status %ld, index %" PRIu64, path, answer.status, later);
+    }
+    http_free(&answer);
+    return later;
+}
+
+static void blocking_queries_learn_that_what_they_saw_is_lost(void **state)
+{
+    char id[37], info[80], destroy[80];
+    const char *const queries[] = {"/v1/catalog/services?", "/v1/health/service/web?", "/v1/kv/a?",
+                                   "/v1/kv/?recurse",       "/v1/session/list?",       info};
+    uint64_t indexes[sizeof(queries) / sizeof(queries[0])] = {0};
+    struct cluster *cluster = cluster_start(1, flags);
+    consul_put(cluster, "/v1/session/create", "{}", id);
+    snprintf(info, sizeof(info), "/v1/session/info/%s?", id);
+    snprintf(destroy, sizeof(destroy), "/v1/session/destroy/%s", id);
+    TIERKV(0, "revision", cluster, "backup", file);
+    /* The writes are lost by a restore, by a second one, and by a recovery from a copy. */
+    for (int round = 0; round < 3; round++) {
+        if (round == 2) {
+            cluster_node_stop(cluster, 0);
+            folder_copy(cluster_directory(cluster, 0), directory);
+            cluster_node_run(cluster, 0);
+        }
+        consul_put(cluster, "/v1/agent/service/register", "{\"Name\":\"web\"}", NULL);
+        consul_put(cluster, "/v1/kv/a", "x", NULL);
+        consul_put(cluster, destroy, "", NULL);
+        for (size_t i = 0; i < sizeof(queries) / sizeof(queries[0]); i++) {
+            indexes[i] = index_after(cluster, queries[i], 0);
+        }
+        if (round < 2) {
+            cluster_stop(cluster);
+            cluster = cluster_restore(1);
+        } else {
+            cluster_node_stop(cluster, 0);
+            temp_folder_remove(cluster_directory(cluster, 0));
+            folder_copy(directory, cluster_directory(cluster, 0));
+            cluster_node_flag(cluster, 0, "--force-new-cluster");
+            cluster_node_run(cluster, 0);
+        }
+        for (size_t i = 0; i < sizeof(queries) / sizeof(queries[0]); i++) {
+            index_after(cluster, queries[i], indexes[i]);
+        }
+    }
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +254,7 @@ int main(void)
         TEST(a_node_that_is_left_of_the_old_cluster_does_not_stop_the_restored_one),
         TEST(revisions_rise_whichever_backup_is_restored_how_often),
         TEST(revisions_rise_if_a_copy_of_a_directory_is_used_twice),
+        TEST(blocking_queries_learn_that_what_they_saw_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

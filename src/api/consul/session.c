@@ -167,7 +167,10 @@ static void looked(struct lease_look *look, int status, const struct tiers_recor
         answer_tiers_error(request_take(session->request), loop, status);
         return;
     }
-    if (waits(session, status == 0 ? tiers_record_meta(row)->create_revision : session->stamp)) {
+    const uint64_t changed = status == 0 ? tiers_record_meta(row)->create_revision : session->stamp;
+    /* A restore brings back a session that the client may have seen end. */
+    const uint64_t first = naming_registry_first(loop->server->options.naming);
+    if (waits(session, changed > first ? changed : first)) {
         return;
     }
     text_add_string(&session->json, "[");
