@@ -85,6 +85,8 @@
 #define COMMAND_LEASE_TEXT_MAX   4096
 /* Keys in one range. From level 2 on, also those that all ranges and leases of a command delete together */
 #define COMMAND_RANGE_KEYS_MAX 65536
+/* From level 2 on: the bytes of those deleted keys */
+#define COMMAND_DELETED_BYTES_MAX (16u << 20)
 /* From level 2 on: keys in all ranges of a command */
 #define COMMAND_SCANNED_KEYS_MAX 262144
 

@@ -44,6 +44,10 @@ static void volume_forget(struct writer *writer)
     writer->direct_fd = -1;
     writer->used = 0;
     rows_clear(&writer->rows);
+    if (writer->rows.keys_capacity > KEYS_BYTES_MAX) {
+        rows_free(&writer->rows);
+        writer->rows = (struct rows){0};
+    }
 }
 
 void writer_close(struct writer *writer)
@@ -186,13 +190,34 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry, co
     return error == 0 ? 0 : error == TIERS_NO_MEMORY || error == -ENOMEM ? -ENOMEM : -EBADMSG;
 }
 
-static void group_add(struct writer *writer, uint64_t index, const struct log_entry *entry)
+/* In pieces: the buffer must not grow to the size of the largest entry. */
+static int bytes_add(struct writer *writer, const void *bytes, size_t n)
 {
-    struct volume *volume = &writer->volume;
-    struct log_group group = {.index = index, .write_first = index, .entry = *entry};
-    log_group_encode(volume->number, &group, writer->buffer + writer->used);
-    writer->used += log_group_bytes(entry->bytes);
-    volume->entries_end += log_group_bytes(entry->bytes);
+    int error = 0;
+    for (size_t at = 0; at < n && error == 0;) {
+        const size_t piece = n - at < BUFFER_BYTES ? n - at : BUFFER_BYTES;
+        error = buffer_reserve(writer, piece);
+        if (error == 0) {
+            memcpy(writer->buffer + writer->used, (const unsigned char *)bytes + at, piece);
+            writer->used += piece;
+            at += piece;
+            error = writer->used >= BUFFER_BYTES ? save(writer, false) : 0;
+        }
+    }
+    return error;
+}
+
+static int group_add(struct writer *writer, uint64_t index, const struct log_entry *entry)
+{
+    static const uint64_t zeros;
+    const struct log_group group = {.index = index, .write_first = index, .entry = *entry};
+    const size_t bytes = log_group_bytes(entry->bytes);
+    unsigned char header[LOG_HEADER_BYTES];
+    log_group_header_encode(writer->volume.number, &group, header);
+    writer->volume.entries_end += bytes;
+    int error = bytes_add(writer, header, sizeof(header));
+    error = error == 0 ? bytes_add(writer, entry->payload, entry->bytes) : error;
+    return error == 0 ? bytes_add(writer, &zeros, bytes - sizeof(header) - entry->bytes) : error;
 }
 
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
@@ -202,22 +227,16 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
     if (entry->type == writer->command_type) {
         const struct log_entry before = {
             .type = VOLUME_OUTCOME, .payload = outcome, .bytes = outcome_bytes};
-        size_t room = outcome != NULL ? log_group_bytes(outcome_bytes) : 0;
-        int error = buffer_reserve(writer, room + log_group_bytes(entry->bytes));
-        error = error == 0
-                    ? entry_follow(writer, entry, outcome, outcome_bytes, volume->entries_end)
-                    : error;
+        int error = entry_follow(writer, entry, outcome, outcome_bytes, volume->entries_end);
+        error = error == 0 && outcome != NULL ? group_add(writer, index, &before) : error;
+        error = error == 0 ? group_add(writer, index, entry) : error;
         if (error != 0) {
             return error;
         }
-        if (outcome != NULL) {
-            group_add(writer, index, &before);
-        }
-        group_add(writer, index, entry);
         volume->last_revision = writer->place.revision;
     }
     writer->place.index = volume->last_index = index;
-    return writer->used >= BUFFER_BYTES ? save(writer, false) : 0;
+    return 0;
 }
 
 bool writer_is_full(const struct writer *writer)

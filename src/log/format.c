@@ -40,10 +40,9 @@ size_t log_group_bytes(size_t payload_bytes)
     return LOG_HEADER_BYTES + log_round_up(payload_bytes, 8);
 }
 
-void log_group_encode(uint64_t segment, const struct log_group *group, void *ret_bytes)
+void log_group_header_encode(uint64_t segment, const struct log_group *group, void *ret_bytes)
 {
     const struct log_entry *entry = &group->entry;
-    unsigned char *payload = (unsigned char *)ret_bytes + LOG_HEADER_BYTES;
     struct group_header header = {.magic = htole32(GROUP_MAGIC),
                                   .bytes = htole32((uint32_t)entry->bytes),
                                   .index = htole64(group->index),
@@ -51,12 +50,19 @@ void log_group_encode(uint64_t segment, const struct log_group *group, void *ret
                                   .write_first = htole64(group->write_first),
                                   .type = htole32(entry->type)};
     assert(entry->bytes <= UINT32_MAX - LOG_HEADER_BYTES);
+    header.check = htole64(check(segment, &header, sizeof(header), entry->payload, entry->bytes));
+    memcpy(ret_bytes, &header, sizeof(header));
+}
+
+void log_group_encode(uint64_t segment, const struct log_group *group, void *ret_bytes)
+{
+    const struct log_entry *entry = &group->entry;
+    unsigned char *payload = (unsigned char *)ret_bytes + LOG_HEADER_BYTES;
     if (entry->bytes > 0) {
         memcpy(payload, entry->payload, entry->bytes);
     }
     memset(payload + entry->bytes, 0, log_round_up(entry->bytes, 8) - entry->bytes);
-    header.check = htole64(check(segment, &header, sizeof(header), payload, entry->bytes));
-    memcpy(ret_bytes, &header, sizeof(header));
+    log_group_header_encode(segment, group, ret_bytes);
 }
 
 bool log_group_decode(uint64_t segment, const void *bytes, size_t available,

@@ -40,6 +40,8 @@ static inline size_t log_round_up(size_t bytes, size_t unit)
 /* The size of a group in the segment, without the padding of the write. */
 size_t log_group_bytes(size_t payload_bytes);
 void log_group_encode(uint64_t segment, const struct log_group *group, void *ret_bytes);
+/* Only its first LOG_HEADER_BYTES. The payload follows them, then zeros up to log_group_bytes(). */
+void log_group_header_encode(uint64_t segment, const struct log_group *group, void *ret_bytes);
 /* Whether a valid group of that segment begins there. *ret_needed: if the group is longer than the
  * buffer, the size that it claims; else 0. */
 bool log_group_decode(uint64_t segment, const void *bytes, size_t available,

@@ -105,6 +105,9 @@ static void flush_limit(struct replica *replica)
         historian->limited_bytes = 0;
         historian->pressed_ms = 0;
     }
+    if (historian->limit <= historian->large && limit > historian->large) {
+        replica_loop_wake(replica); /* Entries may wait */
+    }
     historian->limit = limit;
     if (limit > last_readable(&replica->driver)) { /* It waits for the log, not for its own disk */
         historian->limited_ms = now;
@@ -155,12 +158,23 @@ void historian_applied(struct replica *replica, raft_index index, size_t bytes,
     if (effects->outcome_needed) {
         historian->needed = index;
     }
+    if (effects->outcome_bytes > HISTORIAN_LARGE_BYTES) {
+        historian->urgent = historian->large = index;
+        historian->large_ms = replica_now_ms(replica);
+    }
     if (effects->members_changed) { /* A start should know the members */
         historian->urgent = index;
     }
     history_outcome(historian->history, index, effects->outcome, effects->outcome_bytes,
                     effects->outcome_needed);
     flush_limit(replica);
+}
+
+bool historian_is_busy(const struct replica *replica)
+{
+    const struct historian *historian = &replica->historian;
+    return historian->limit <= historian->large && historian->history != NULL &&
+           !historian->gave_up && replica_now_ms(replica) - historian->large_ms < PRESSED_MS_MAX;
 }
 
 bool historian_hurry(struct replica *replica, raft_index index)

@@ -7,6 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* After a larger outcome, the next entry waits for the history. So such outcomes do not pile up in memory. */
+#define HISTORIAN_LARGE_BYTES (4u << 20)
+
 struct history;
 struct replica;
 struct replica_operation;
@@ -25,6 +28,8 @@ struct historian {
     uint64_t told;        /* The limit that the engine has */
     raft_index needed;    /* The last entry whose outcome the history needs */
     raft_index urgent;    /* Up to here the engine should not wait: a member was changed */
+    raft_index large;     /* The last entry with a large outcome */
+    uint64_t large_ms;    /* When it was applied */
 };
 
 /* Before the Raft loop runs. Not without the log. 0, or -1: no memory or no thread. */
@@ -39,6 +44,8 @@ void historian_applying(struct replica *replica, raft_index index);
 /* After an entry of that size was applied. */
 void historian_applied(struct replica *replica, raft_index index, size_t bytes,
                        const struct state_effects *effects);
+/* Whether the next entry must wait for the history. The wait has a time limit. */
+bool historian_is_busy(const struct replica *replica);
 /* The engine should hold this entry durably soon. Returns whether the history no longer keeps it from that. */
 bool historian_hurry(struct replica *replica, raft_index index);
 /* Once in each turn of the loop. */

@@ -197,6 +197,9 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         locks_changed(replica, effects.changes, effects.n_changes);
     }
     changes_tell(replica, &effects);
+    if (effects.outcome_bytes > HISTORIAN_LARGE_BYTES) {
+        state_effects_release(replica->state);
+    }
     if (effects.members_changed) {
         change_rows_changed(replica);
         admission_cluster_applied(replica);
@@ -216,7 +219,8 @@ static size_t apply_bytes(void *context, const struct raft_buffer *payload)
 
 static bool apply_ready(void *context)
 {
-    return tiers_apply_ready(((struct replica *)context)->tiers);
+    const struct replica *replica = context;
+    return tiers_apply_ready(replica->tiers) && !historian_is_busy(replica);
 }
 
 static bool may_stand(void *context)

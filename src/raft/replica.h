@@ -37,7 +37,8 @@
     X(REPLICA_REFUSED, -16, "a condition does not hold")                                           \
     X(REPLICA_NO_LEASE, -17, "there is no such lease")                                             \
     X(REPLICA_LEASE_EXISTS, -18, "there is a lease with this id")                                  \
-    X(REPLICA_TOO_MANY_KEYS, -19, "the request covers more than 65536 keys: divide it")            \
+    X(REPLICA_TOO_MANY_KEYS, -19,                                                                  \
+      "the request covers more than 65536 keys, or 16 MiB of keys: divide it")                     \
     X(REPLICA_COLD_DISK, -30, "the cold disk of this node does not work")                          \
     X(REPLICA_TOO_EARLY, -20,                                                                      \
       "a member of the cluster runs an older version, which does not know this request")

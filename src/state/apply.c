@@ -526,6 +526,11 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     return names_publish(&state->names);
 }
 
+void state_effects_release(struct state *state)
+{
+    effects_release(&state->effects);
+}
+
 int state_apply_empty(struct state *state, uint64_t index)
 {
     tiers_apply_begin(state->store.tiers, index);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A larger buffer is freed at the next entry: one large delete must not hold memory for ever. */
+/* A larger buffer is not kept for the next entry: one large delete must not hold memory for ever. */
 #define OUTCOME_KEPT_BYTES_MAX (1u << 20)
 
 static void change_keep(struct effects *effects, const struct tiers_record *record)
@@ -68,13 +68,18 @@ void effects_free(struct effects *effects)
     free(effects->outcome.bytes);
 }
 
-void effects_begin(struct effects *effects, struct command_entry_view entry)
+void effects_release(struct effects *effects)
 {
     changes_release(effects);
     if (effects->outcome.capacity > OUTCOME_KEPT_BYTES_MAX) {
         free(effects->outcome.bytes);
         effects->outcome = (struct outcome){0};
     }
+}
+
+void effects_begin(struct effects *effects, struct command_entry_view entry)
+{
+    effects_release(effects);
     effects->needed = effects->wanted.outcomes && outcome_is_needed(entry);
     if (effects->wanted.outcomes) {
         outcome_begin(&effects->outcome);

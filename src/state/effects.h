@@ -36,5 +36,7 @@ static inline void effects_command(struct effects *effects, size_t command, uint
 /* After a command of that type: its changes get the order in which the history tells them. */
 void effects_order(struct effects *effects, enum command_type type);
 void effects_end(struct effects *effects, uint64_t revision, struct state_effects *ret_effects);
+/* Frees what effects_end() has lent out. */
+void effects_release(struct effects *effects);
 
 #endif

@@ -190,15 +190,51 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
                      &(struct key_each){.visit = visit, .context = context});
 }
 
+/* From level 2 on: of the keys in one part, if a lease cannot end at once. A part has keys from everywhere, and the
+ * engine holds a page for each of them until it has flushed the entry. */
+#define PART_BYTES (2u << 20)
+
 struct ending {
     struct store_keys keys;
-    size_t n_max;
+    size_t n_max, bytes, bytes_max;
 };
 
 static int key_collect(void *context, const void *key, size_t key_len)
 {
     struct ending *ending = context;
-    return ending->keys.n == ending->n_max ? 1 : store_keys_add(&ending->keys, key, key_len);
+    if (ending->keys.n == ending->n_max || ending->bytes + key_len > ending->bytes_max) {
+        return 1;
+    }
+    ending->bytes += key_len;
+    return store_keys_add(&ending->keys, key, key_len);
+}
+
+static int keys_collect_up_to(struct store *store, uint64_t id, size_t bytes_max,
+                              struct ending *ret_ending)
+{
+    *ret_ending = (struct ending){.n_max = COMMAND_RANGE_KEYS_MAX, .bytes_max = SIZE_MAX};
+    if (store->has_limits) {
+        ret_ending->n_max -= store->n_ended;
+        ret_ending->bytes_max = bytes_max > store->ended_bytes ? bytes_max - store->ended_bytes : 0;
+    }
+    return lease_keys(store, id, key_collect, ret_ending);
+}
+
+/* The keys that the present command ends. 1: the lease has more. */
+static int keys_collect(struct store *store, const struct state_lease *lease,
+                        struct ending *ret_ending)
+{
+    const bool has_begun = lease->left_ms == STATE_LEASE_ENDS;
+    int more = keys_collect_up_to(store, lease->id,
+                                  has_begun ? PART_BYTES : COMMAND_DELETED_BYTES_MAX, ret_ending);
+    if (more > 0 && store->has_limits && ret_ending->bytes > PART_BYTES) {
+        store_keys_free(&ret_ending->keys);
+        more = keys_collect_up_to(store, lease->id, PART_BYTES, ret_ending);
+    }
+    store->n_ended += ret_ending->keys.n;
+    store->ended_bytes += ret_ending->bytes;
+    store->entry_work += ret_ending->keys.n + ret_ending->bytes / STORE_WORK_BYTES;
+    return more;
 }
 
 /* Ends what the lease claims of a key. */
@@ -229,8 +265,7 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
 int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, int *ret_status)
 {
     struct state_lease lease;
-    struct ending ending = {.n_max =
-                                COMMAND_RANGE_KEYS_MAX - (store->has_limits ? store->n_ended : 0)};
+    struct ending ending;
     unsigned char text[COMMAND_LEASE_TEXT_MAX];
     int error = lease_get(store, id, &lease, text);
     *ret_status = 0;
@@ -248,9 +283,7 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
     if (error != 0) {
         return error;
     }
-    int more = lease_keys(store, id, key_collect, &ending);
-    store->n_ended += ending.keys.n;
-    store->entry_work += ending.keys.n;
+    const int more = keys_collect(store, &lease, &ending);
     error = more < 0 ? more : 0;
     for (size_t i = 0, at = 0; i < ending.keys.n && error == 0; i++) {
         size_t key_len;

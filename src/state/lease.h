@@ -13,7 +13,7 @@
 /* Functions return 0 or a TIERS_ code, which is fatal. *ret_status as in struct state_result. */
 int lease_set(struct store *store, const struct command_op *op, struct state_lease *ret_lease,
               int *ret_status);
-/* Ends the lease and its keys, COMMAND_RANGE_KEYS_MAX in one command. If there are more, the lease stays,
+/* Ends the lease and its keys, as many as one command may delete. If there are more, the lease stays,
  * and *ret_status is STATE_MORE. So it is for a session that is over, but still has orphans. */
 int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, int *ret_status);
 int lease_left(struct store *store, const struct command_op *op, struct state_lease *ret_lease,

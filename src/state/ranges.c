@@ -14,6 +14,7 @@ struct piece {
     const void *key;
     size_t key_len;
     size_t n;        /* Its keys before the transaction */
+    size_t bytes;    /* Of those keys */
     uint64_t newest; /* The last revision that changed one of them */
     bool is_scanned;
     bool is_deleted, is_refilled; /* By the operations that are checked so far */
@@ -96,6 +97,7 @@ static int key_count(void *context, const struct tiers_row *row)
 {
     struct piece *piece = context;
     piece->newest = row->meta.mod_revision > piece->newest ? row->meta.mod_revision : piece->newest;
+    piece->bytes += row->key_len;
     return ++piece->n > COMMAND_RANGE_KEYS_MAX;
 }
 
@@ -111,7 +113,11 @@ static int piece_check(struct ranges *ranges, struct store *store, struct piece 
         store->entry_work += 1 + piece->n;
     }
     if (deletes) {
-        ranges->n_deleted += piece->is_deleted ? 0 : piece->n;
+        if (!piece->is_deleted) {
+            ranges->n_deleted += piece->n;
+            ranges->deleted_bytes += piece->bytes;
+            store->entry_work += piece->bytes / STORE_WORK_BYTES;
+        }
         ranges->n_refills += piece->is_refilled;
         piece->is_deleted = true;
         piece->is_refilled = false;
@@ -123,6 +129,7 @@ static bool are_too_many(const struct ranges *ranges, const struct store *store)
 {
     return store->has_limits &&
            (ranges->n_deleted > COMMAND_RANGE_KEYS_MAX ||
+            ranges->deleted_bytes > COMMAND_DELETED_BYTES_MAX ||
             ranges->n_scanned > COMMAND_SCANNED_KEYS_MAX || ranges->n_refills > REFILLS_MAX);
 }
 

@@ -11,6 +11,7 @@ struct ranges {
     struct piece *pieces; /* In the order of their keys */
     size_t n;
     size_t n_scanned, n_deleted; /* Keys so far, each counted once */
+    size_t deleted_bytes;        /* Of those keys */
     size_t n_refills;            /* How often a piece is deleted again after a put */
 };
 

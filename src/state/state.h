@@ -104,6 +104,9 @@ struct state_effects {
 int state_apply_entry(struct state *state, uint64_t index, const void *entry, size_t bytes,
                       struct state_result *results, size_t n_results,
                       struct state_effects *ret_effects);
+/* Raft loop. Ends the last entry's effects before the next entry does, and frees their memory. */
+void state_effects_release(struct state *state);
+
 /* Raft loop. Moves the applied index past an entry without commands (barrier, configuration). */
 int state_apply_empty(struct state *state, uint64_t index);
 /* Raft loop, but not while an entry is applied. Whether the entry sets this member's row.

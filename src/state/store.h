@@ -19,6 +19,7 @@
 #include "command/command.h"
 
 #define STORE_ENTRY_WORK 16384
+#define STORE_WORK_BYTES 128 /* So many bytes of deleted keys count as one more key */
 
 struct store {
     struct tiers *tiers;
@@ -30,7 +31,7 @@ struct store {
     bool has_limits;   /* The level is 2 or higher */
     bool has_swept;    /* The present entry has removed the lock delays that are over */
     size_t entry_work; /* Of the present entry */
-    size_t n_ended;    /* Keys that leases have given up in the present command */
+    size_t n_ended, ended_bytes; /* Keys that leases have given up in the present command */
 };
 
 /* First bytes of keys in TIERS_SPACE_SYSTEM. The cluster's keys begin with small letters. */
@@ -61,7 +62,7 @@ static inline bool store_entry_is_full(const struct store *store)
 static inline void store_command(struct store *store)
 {
     store->taken = false;
-    store->n_ended = 0;
+    store->n_ended = store->ended_bytes = 0;
 }
 uint64_t store_revision(struct store *store);
 

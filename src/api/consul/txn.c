@@ -108,8 +108,9 @@ static void replied(struct request *request, const struct replica_operation *ope
     if (operation->status == 0) {
         succeed(txn, operation->revision);
     } else if (operation->status == REPLICA_TOO_MANY_KEYS) {
-        answer_text(request_take(request), loop, 413,
-                    "The tree is too large: in a transaction it has at most 65536 keys");
+        answer_text(
+            request_take(request), loop, 413,
+            "The tree is too large: in a transaction it has at most 65536 keys, or 16 MiB of keys");
     } else if ((is_refused || operation->status == REPLICA_NO_LEASE) &&
                operation->refused_at >= txn->n_guards) {
         txn_state_lock_fail(&txn->state, operation->refused_at - txn->n_guards, is_refused);

@@ -443,8 +443,9 @@ static void range_deleted(struct request *request, const struct replica_operatio
     struct loop *loop = request->loop;
 
     if (operation->status == REPLICA_TOO_MANY_KEYS) {
-        answer_text(request_take(request), loop, 413,
-                    "The tree is too large: delete at most 65536 keys at a time");
+        answer_text(
+            request_take(request), loop, 413,
+            "The tree is too large: delete at most 65536 keys, or 16 MiB of keys, at a time");
     } else {
         deleted(request, operation);
     }

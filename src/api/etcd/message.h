@@ -17,7 +17,8 @@
     X(ETCD_DUPLICATE_KEY, 3, "etcdserver: duplicate key given in txn request")                     \
     X(ETCD_INVALID_SORT, 3, "etcdserver: invalid sort option")                                     \
     X(ETCD_TOO_LARGE, 3, "etcdserver: request is too large")                                       \
-    X(ETCD_TOO_MANY_KEYS, 3, "etcdserver: the range has more than 65536 keys: delete it in parts") \
+    X(ETCD_TOO_MANY_KEYS, 3,                                                                       \
+      "etcdserver: the range has more than 65536 keys, or 16 MiB of keys: delete it in parts")     \
     X(ETCD_NESTED, 3, "etcdserver: transactions are nested more than 32 deep")                     \
     X(ETCD_COMPACTED, 11, "etcdserver: mvcc: required revision has been compacted")                \
     X(ETCD_FUTURE_REVISION, 11, "etcdserver: mvcc: required revision is a future revision")        \

@@ -120,6 +120,22 @@ static void a_log_disk_that_hangs_lets_no_flush_overtake_the_history(void **stat
     assert_false(historian_hurry(replica, 1));
 }
 
+static void only_a_large_outcome_makes_the_next_entry_wait(void **state)
+{
+    static const unsigned char outcome[HISTORIAN_LARGE_BYTES + 1];
+    struct replica *replica = *state;
+    struct state_effects effects = {
+        .outcome = outcome, .outcome_bytes = sizeof(outcome) - 1, .outcome_needed = true};
+
+    historian_applied(replica, 1, 0, &effects);
+    assert_false(historian_is_busy(replica));
+    effects.outcome_bytes++;
+    historian_applied(replica, 2, 0, &effects);
+    assert_true(historian_is_busy(replica));
+    replica->historian.large_ms -= 60000; /* The history never gets there */
+    assert_false(historian_is_busy(replica));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +146,8 @@ int main(void)
             teardown),
         cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(only_a_large_outcome_makes_the_next_entry_wait, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

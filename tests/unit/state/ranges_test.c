@@ -23,19 +23,24 @@ static struct node *node_of_level(uint64_t level)
     return &node;
 }
 
-/* Puts the keys LETTER00000, LETTER00001 and so on. */
-static void fill(struct node *node, char letter, size_t n, uint64_t lease)
+/* Puts the keys LETTER00000, LETTER00001 and so on, with blanks up to that length. */
+static void fill_padded(struct node *node, char letter, size_t n, uint64_t lease, int key_len)
 {
-    static char keys[COMMAND_OPS_MAX][16];
+    static char keys[COMMAND_OPS_MAX][TIERS_KEY_BYTES_MAX + 1];
     static struct command_op ops[COMMAND_OPS_MAX];
     for (size_t i = 0; i < n; i++) {
         const size_t at = i % COMMAND_OPS_MAX;
-        snprintf(keys[at], sizeof(keys[at]), "%c%05u", letter, (unsigned)i);
+        snprintf(keys[at], sizeof(keys[at]), "%c%-*.5u", letter, key_len - 1, (unsigned)i);
         ops[at] = leased(put(keys[at], ""), lease);
         if (at + 1 == COMMAND_OPS_MAX || i + 1 == n) {
             assert_int_equal(apply(node, COMMAND_TXN, ops, at + 1).status, 0);
         }
     }
+}
+
+static void fill(struct node *node, char letter, size_t n, uint64_t lease)
+{
+    fill_padded(node, letter, n, lease, 6);
 }
 
 static int status_of(struct node *node, const struct command_op *ops, size_t n)
@@ -179,6 +184,38 @@ static void an_entry_that_has_done_enough_postpones_what_may_be_expensive(void *
     node_close(node);
 }
 
+#define LONG_KEYS_MAX (COMMAND_DELETED_BYTES_MAX / TIERS_KEY_BYTES_MAX)
+
+static void long_keys_count_by_their_bytes(void **unused)
+{
+    struct node *node = node_new();
+    const struct command_op end = lease_op(COMMAND_OP_DELETE, 1, 0);
+    const struct command_op few = range(COMMAND_OP_DELETE_RANGE, "a", "b");
+    const struct command_op both[] = {few, range(COMMAND_OP_DELETE_RANGE, "b", "c")};
+    assert_int_equal(apply_one(node, COMMAND_LEASE_SET, lease_op(COMMAND_OP_PUT, 1, 1000)).status,
+                     0);
+    fill_padded(node, 'a', 5000, 0, TIERS_KEY_BYTES_MAX);
+    fill_padded(node, 'b', LONG_KEYS_MAX, 1, TIERS_KEY_BYTES_MAX);
+    fill_padded(node, 'c', 1, 1, TIERS_KEY_BYTES_MAX);
+    assert_int_equal(status_of(node, both, 2), STATE_TOO_MANY);
+    assert_int_equal(effects.n_changes, 0);
+
+    struct state_result results[2];
+    apply_together(node,
+                   (struct any_command[]){{COMMAND_TXN, &few, 1}, {COMMAND_LEASE_END, &end, 1}}, 2,
+                   results);
+    assert_int_equal(effects.n_changes, 5000);
+    assert_int_equal(results[1].status, STATE_POSTPONED);
+    free(results[0].counts);
+    for (size_t left = LONG_KEYS_MAX + 1; left > 0;) {
+        const int status = apply_one(node, COMMAND_LEASE_END, end).status;
+        assert_in_range(effects.n_changes, 1, LONG_KEYS_MAX / 4);
+        left -= effects.n_changes;
+        assert_int_equal(status, left > 0 ? STATE_MORE : 0);
+    }
+    node_close(node);
+}
+
 /* Members of release 0.2.0 apply the same entries. */
 static void level_1_has_no_limit_in_sum(void **unused)
 {
@@ -266,6 +303,7 @@ int main(void)
         IN_FOLDER(ranges_that_overlap_act_as_one_after_the_other),
         IN_FOLDER(the_ranges_of_a_transaction_have_one_limit_and_repeats_cost_nothing),
         IN_FOLDER(an_entry_that_has_done_enough_postpones_what_may_be_expensive),
+        IN_FOLDER(long_keys_count_by_their_bytes),
         IN_FOLDER(level_1_has_no_limit_in_sum),
         IN_FOLDER(the_sessions_that_end_with_a_node_share_one_limit),
         IN_FOLDER(a_node_with_too_many_services_is_not_removed_at_once),
