@@ -195,6 +195,44 @@ static void sigterm_waits_for_a_body_that_is_under_way(void **state)
     cluster_stop(cluster);
 }
 
+static void an_etcd_write_whose_answer_has_no_room_is_not_called_refused(void **state)
+{
+    static const char *const flags[] = {"--http-loops=1",
+                                        "--buffers-bytes-max=1MiB",
+                                        "--max-value-bytes=64KiB",
+                                        "--max-body-bytes=64KiB",
+                                        WITH_ALL_TIME,
+                                        NULL};
+    struct cluster *cluster = cluster_start(1, flags);
+    const char *address = cluster_address(cluster, 0);
+    long status = 200;
+
+    put_value(cluster);
+    int fd = ask_and_take_nothing(cluster, 2);
+    /* The node counts the answers that wait only from time to time. */
+    for (unsigned round = 0; round < 200 && status == 200; round++) {
+        for (unsigned i = 0; i < 20; i++) {
+            char path[32];
+            snprintf(path, sizeof(path), "/key/a%u", i);
+            assert_int_equal(http_status((struct http_request){.method = "PUT",
+                                                               .address = address,
+                                                               .path = path,
+                                                               .body = value,
+                                                               .body_len = sizeof(value)}),
+                             200);
+        }
+        status = http_status((struct http_request){
+            .method = "POST",
+            .address = address,
+            .path = "/v3/kv/deleterange",
+            .body = "{\"key\":\"YQ==\",\"range_end\":\"Yg==\",\"prev_kv\":true}"});
+    }
+    assert_int_equal(http_get_status(address, "/key/a0"), 404);
+    assert_int_equal(status, 503);
+    close(fd);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, cluster_teardown)
@@ -203,6 +241,7 @@ int main(void)
         TEST(a_body_that_comes_too_slowly_is_cut_and_a_slow_one_is_not),
         TEST(bodies_over_the_budget_cost_the_connection_that_holds_the_most),
         TEST(whoever_takes_nothing_makes_room_for_those_who_do),
+        TEST(an_etcd_write_whose_answer_has_no_room_is_not_called_refused),
         TEST(sigterm_waits_for_a_body_that_is_under_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

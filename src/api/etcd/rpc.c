@@ -161,14 +161,13 @@ static bool has_room(const struct rpc *rpc)
 static void done(struct steps *steps)
 {
     struct rpc *rpc = (struct rpc *)steps;
-    enum etcd_error error = steps->call.error;
 
-    if (error == ETCD_OK && !has_room(rpc)) {
-        error = ETCD_BUSY;
+    if (steps->call.error == ETCD_OK && !has_room(rpc)) {
+        (void)etcd_call_fail(&steps->call, ETCD_BUSY);
     }
-    if (error != ETCD_OK) {
+    if (steps->call.error != ETCD_OK) {
         request_take(steps->request);
-        rpc_fail(rpc->call, error);
+        rpc_fail(rpc->call, steps->call.error);
         return;
     }
     const struct etcd_header header = steps_header(steps->loop, steps->call.revision);

@@ -105,7 +105,8 @@ static void answer_send(struct run *run)
 
     if (run->out.failed ||
         (run->out.n >= BUFFERS_LARGE_BYTES && !buffers_admit(loop, run->out.n))) {
-        fail(run, ETCD_BUSY);
+        (void)etcd_call_fail(&run->steps.call, ETCD_BUSY);
+        fail(run, run->steps.call.error);
         return;
     }
     h2o_req_t *req = request_take(run->steps.request);
