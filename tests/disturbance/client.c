@@ -285,6 +285,12 @@ void client_move(struct client *client)
     client->node = client_one_in(client, 6) ? pace.suspect : client_below(client, NODES_N);
 }
 
+void client_move_to(struct client *client, bool to_suspect)
+{
+    client->node =
+        (pace.suspect + (to_suspect ? 0 : 1 + client_below(client, NODES_N - 1))) % NODES_N;
+}
+
 bool client_pause(struct client *client, uint64_t mean_ms)
 {
     uint64_t ms = client_below(client, 2 * mean_ms + 1);

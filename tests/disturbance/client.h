@@ -68,6 +68,8 @@ uint64_t client_below(struct client *client, uint64_t bound);
 bool client_one_in(struct client *client, uint64_t times);
 /* Chooses the node for the next request. */
 void client_move(struct client *client);
+/* Chooses the node of client_suspect(), or any other. */
+void client_move_to(struct client *client, bool to_suspect);
 /* Waits about so long, unless clients hurry. Returns false once the clients are to stop. */
 bool client_pause(struct client *client, uint64_t mean_ms);
 

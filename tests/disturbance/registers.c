@@ -127,8 +127,10 @@ static void turn(struct client *client)
         set(client, reg, last[client->number], NULL);
         break;
     default: /* There and back again: for a node that lags, the second write changes nothing */
+        client_move_to(client, false);
         set(client, reg, last[client->number] % VALUES_N + 1, NULL);
         store_choose(client);
+        client_move_to(client, !client_one_in(client, 4));
         set(client, reg, last[client->number], NULL);
     }
     store_choose(client);
