@@ -264,7 +264,9 @@ bool letter_answer_read(const unsigned char *letter, size_t bytes, bool added,
     operation->status = -(int)little_endian_get(letter, 4);
     operation->index = little_endian_get(letter + 8, 8);
     if (is_lease(operation->type)) {
-        if (!lease_read(letter, bytes, operation->lease)) {
+        const bool is_refusal =
+            operation->status != 0 && operation->index == 0; /* May be repeated */
+        if (!is_refusal && !lease_read(letter, bytes, operation->lease)) {
             operation->status = REPLICA_NO_MEMORY; /* Final, since the lease has a part of them */
         }
         return true;

@@ -105,11 +105,34 @@ static void a_lease_arrives_with_its_keys_and_no_letter_is_read_beyond_its_end(v
     free(mail);
 }
 
+/* The question may be asked again, and its answer then fills the lease. */
+static void a_refusal_leaves_the_lease_empty(void **state)
+{
+    struct mail *mail = calloc(1, sizeof(*mail));
+    struct replica_operation *refused = replica_lease_new(REPLICA_LEASE_GET, 5);
+    struct replica_operation *asked = replica_lease_new(REPLICA_LEASE_GET, 5);
+    size_t bytes;
+    (void)state;
+    refused->status = REPLICA_NOT_LEADER;
+    mail_begin(mail, MAIL_ANSWERS, 1);
+    assert_true(letter_answer_write(mail, 1, refused));
+    const unsigned char *letter = letter_of(mail, &bytes);
+    assert_true(letter_answer_read(letter, bytes, false, asked));
+    assert_int_equal(asked->status, REPLICA_NOT_LEADER);
+    assert_null(asked->lease->text);
+    assert_null(asked->lease->keys);
+    replica_operation_free(asked);
+    replica_operation_free(refused);
+    mail_free(mail);
+    free(mail);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(questions_arrive_as_they_were_asked),
         cmocka_unit_test(a_lease_arrives_with_its_keys_and_no_letter_is_read_beyond_its_end),
+        cmocka_unit_test(a_refusal_leaves_the_lease_empty),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
