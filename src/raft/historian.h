@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 /* After a larger outcome, the next entry waits for the history. So such outcomes do not pile up in memory. */
-#define HISTORIAN_LARGE_BYTES (4u << 20)
+#define HISTORIAN_LARGE_BYTES (1u << 20)
 
 struct history;
 struct replica;

@@ -192,7 +192,9 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
 
 /* From level 2 on: of the keys in one part, if a lease cannot end at once. A part has keys from everywhere, and the
  * engine holds a page for each of them until it has flushed the entry. */
-#define PART_BYTES (2u << 20)
+#define PART_BYTES (1u << 20)
+/* Keys that are longer on average end at once only if they fit into four parts. */
+#define LONG_KEY_BYTES (COMMAND_DELETED_BYTES_MAX / COMMAND_RANGE_KEYS_MAX)
 
 struct ending {
     struct store_keys keys;
@@ -227,7 +229,10 @@ static int keys_collect(struct store *store, const struct state_lease *lease,
     const bool has_begun = lease->left_ms == STATE_LEASE_ENDS;
     int more = keys_collect_up_to(store, lease->id,
                                   has_begun ? PART_BYTES : COMMAND_DELETED_BYTES_MAX, ret_ending);
-    if (more > 0 && store->has_limits && ret_ending->bytes > PART_BYTES) {
+    const bool are_long = ret_ending->bytes > 4 * PART_BYTES &&
+                          ret_ending->bytes > ret_ending->keys.n * LONG_KEY_BYTES;
+    if (more >= 0 && store->has_limits &&
+        (are_long || (more > 0 && ret_ending->bytes > PART_BYTES))) {
         store_keys_free(&ret_ending->keys);
         more = keys_collect_up_to(store, lease->id, PART_BYTES, ret_ending);
     }

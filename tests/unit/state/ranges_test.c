@@ -196,7 +196,6 @@ static void long_keys_count_by_their_bytes(void **unused)
                      0);
     fill_padded(node, 'a', 5000, 0, TIERS_KEY_BYTES_MAX);
     fill_padded(node, 'b', LONG_KEYS_MAX, 1, TIERS_KEY_BYTES_MAX);
-    fill_padded(node, 'c', 1, 1, TIERS_KEY_BYTES_MAX);
     assert_int_equal(status_of(node, both, 2), STATE_TOO_MANY);
     assert_int_equal(effects.n_changes, 0);
 
@@ -207,7 +206,7 @@ static void long_keys_count_by_their_bytes(void **unused)
     assert_int_equal(effects.n_changes, 5000);
     assert_int_equal(results[1].status, STATE_POSTPONED);
     free(results[0].counts);
-    for (size_t left = LONG_KEYS_MAX + 1; left > 0;) {
+    for (size_t left = LONG_KEYS_MAX; left > 0;) {
         const int status = apply_one(node, COMMAND_LEASE_END, end).status;
         assert_in_range(effects.n_changes, 1, LONG_KEYS_MAX / 4);
         left -= effects.n_changes;
