@@ -77,6 +77,21 @@ static void a_node_that_stops_answers_who_waits(void **state)
     cluster_node_run(consul_cluster, consul_node);
 }
 
+static void a_node_that_stops_answers_for_no_index_that_it_lacks(void **state)
+{
+    struct consul_poll key;
+
+    consul_expect("PUT", "/v1/kv/stop/a", "1", 200, "true");
+    consul_poll_start(&key, "/v1/kv/stop/a?raw&stale", 1000000);
+    cluster_node_stop(consul_cluster, consul_node);
+    pthread_join(key.thread, NULL);
+    /* After some seconds of waiting it would have asked the leader, and told the key's own index. */
+    const char *index = http_header(&key.answer, "X-Consul-Index");
+    assert_true(key.answer.status == 500 || (index != NULL && strtoull(index, NULL, 10) < 1000000));
+    http_free(&key.answer);
+    cluster_node_run(consul_cluster, consul_node);
+}
+
 static void a_node_that_cannot_catch_up_says_why(void **state)
 {
     if (consul_node == 0) {
@@ -96,6 +111,7 @@ int main(void)
         cmocka_unit_test(an_index_that_is_passed_is_answered_at_once),
         cmocka_unit_test(when_the_time_is_over_the_index_stays),
         cmocka_unit_test(a_node_that_stops_answers_who_waits),
+        cmocka_unit_test(a_node_that_stops_answers_for_no_index_that_it_lacks),
         cmocka_unit_test(a_node_that_cannot_catch_up_says_why),
     };
 

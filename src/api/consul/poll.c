@@ -238,7 +238,11 @@ static void poll_go(struct request *request)
         poll->is_last = true;
         poll->is_over = false;
     }
-    if (poll->options.index == 0 || poll->is_last || poll->reads_first) {
+    if (poll->options.index > applied.revision && poll->is_over) {
+        /* The client would take an older state for that of its index, and wait on from there. */
+        answer_text(request_take(request), request->loop, 500,
+                    "This node has not reached the index");
+    } else if (poll->options.index == 0 || poll->is_last || poll->reads_first) {
         poll->read(request);
     } else {
         poll_wait(request, poll->options.index);
