@@ -18,7 +18,7 @@ static struct cluster *cluster;
 static char addresses[NODES][32];
 static struct grpc_result last; /* Of ask() */
 
-/* `number`: the request's first field. The answer is valid until the next one. */
+/* `number`: the request's first field; 0: none. The answer is valid until the next one. */
 static struct field ask(size_t node, const char *method, uint64_t number)
 {
     struct grpc_client *client = grpc_client_open(addresses[node]);
@@ -26,7 +26,9 @@ static struct field ask(size_t node, const char *method, uint64_t number)
     char path[64];
 
     snprintf(path, sizeof(path), "/etcdserverpb.%s", method);
-    protobuf_add_number(&request, 1, number);
+    if (number != 0) {
+        protobuf_add_number(&request, 1, number);
+    }
     free(last.bytes);
     last = grpc_client_unary(client, path, request.bytes, request.n);
     grpc_client_close(client);

@@ -89,7 +89,7 @@ static void without_a_history_a_watch_from_now_begins_among_writes(void **state)
     struct load *load = load_start(&(struct load_options){.endpoints = cluster_endpoints(cluster),
                                                           .n_threads = 8,
                                                           .n_keys = 100,
-                                                          .value_bytes = 64,
+                                                          .value_bytes = 100,
                                                           .timeout_ms = 60000,
                                                           .seed = random_seed()});
     load_wait(load, 100, 60000);

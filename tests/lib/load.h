@@ -19,7 +19,7 @@ struct load_options {
     const char *endpoints; /* Must outlive the load */
     size_t n_threads;
     size_t n_keys;       /* For each thread */
-    size_t value_bytes;  /* Maximum size; at least 64 */
+    size_t value_bytes;  /* Maximum size; above 64 */
     uint32_t timeout_ms; /* For one write */
     uint64_t seed;
 };
