@@ -328,6 +328,11 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .cautious = cautious || call->sink != NULL,
         .sink = call->sink,
         .context = call->context};
+    if (call->until_ms != 0) {
+        const uint64_t now_ms = exchange_now_ms();
+        const uint64_t rest_ms = call->until_ms > now_ms ? call->until_ms - now_ms : 1;
+        request.timeout_ms = request.timeout_ms < rest_ms ? request.timeout_ms : rest_ms;
+    }
     char waited[64];
     if (call->queued_ms != 0) {
         snprintf(waited, sizeof(waited), "tierkv-waited: %" PRIu64 "ms",
@@ -379,6 +384,9 @@ int call_run(struct tierkv_client *client, const struct call *call,
     struct progress progress = {.deadline_ms = exchange_now_ms() + client->timeout_ms,
                                 .pause_ms = PAUSE_MS_MIN,
                                 .error = TIERKV_TIMEOUT};
+    if (call->until_ms != 0 && call->until_ms < progress.deadline_ms) {
+        progress.deadline_ms = call->until_ms;
+    }
     client->status = 0;
     client->error_text[0] = '\0';
     client->code[0] = '\0';

@@ -39,7 +39,8 @@ struct call {
     bool fragile;  /* A second time may end differently: not sent again if it may have happened */
     bool write;    /* Changes something, so that a lost answer leaves the outcome unknown */
     bool anywhere; /* Any node may answer: ask the endpoints, not the leader */
-    uint64_t wait_ms; /* The server may take so long beyond the client's time limit */
+    uint64_t wait_ms;  /* The server may take so long beyond the client's time limit */
+    uint64_t until_ms; /* The call ends by then, even during that wait; 0: no such limit */
     /* Not 0: the request waits in a queue of the leader, since this time of exchange_now_ms(). A try ends when its
      * node hangs or does not lead. It takes the place of `header` and `once` */
     uint64_t queued_ms;

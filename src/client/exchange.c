@@ -374,6 +374,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     CURLMcode status = curl_multi_add_handle(exchange->multi, exchange->curl);
     int running = 1, wait_ms = 1;
     uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
+    const uint64_t end_ms = exchange_now_ms() + reception->request->timeout_ms;
     bool is_alive = true;
 
     while (status == CURLM_OK && !exchange_cancelled(exchange)) {
@@ -388,7 +389,9 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
             code = CURLE_OPERATION_TIMEDOUT;
             break;
         }
-        if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms) {
+        /* No pulse may outlast the request. */
+        if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms &&
+            pulse_ms + PULSE_TIMEOUT_MS <= end_ms) {
             is_alive = pulse_is_felt(exchange, reception->request);
             pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
             continue; /* The answer may have come meanwhile */

@@ -14,6 +14,8 @@
 #define TURN_MS_MAX    600000
 /* From the start of a turn to the start of the next. */
 #define TURN_MS_MIN 250
+/* For the answer that comes at the end of the wait. */
+#define ANSWER_MS 1000
 
 struct lock_turns lock_turns_begin(uint64_t wait_ms)
 {
@@ -24,6 +26,16 @@ static uint64_t left_ms(const struct lock_turns *turns)
 {
     const uint64_t waited_ms = exchange_now_ms() - turns->began_ms;
     return turns->wait_ms > waited_ms ? turns->wait_ms - waited_ms : 0;
+}
+
+/* When the last turn is cut off; 0: not yet in sight. A short wait still gets the time of one call. */
+static uint64_t end_ms(const struct tierkv_client *client, const struct lock_turns *turns)
+{
+    if (turns->wait_ms == 0 || left_ms(turns) > TURN_MS_MAX) {
+        return 0;
+    }
+    const uint64_t ms = turns->wait_ms + ANSWER_MS;
+    return turns->began_ms + (ms > client->timeout_ms ? ms : client->timeout_ms);
 }
 
 static char *body_make(const struct tierkv_lock_options *options, uint64_t wait_ms)
@@ -41,8 +53,8 @@ static char *body_make(const struct tierkv_lock_options *options, uint64_t wait_
 }
 
 static int turn_take(struct tierkv_client *client, const char *target,
-                     const struct tierkv_lock_options *options, uint64_t began_ms, uint64_t wait_ms,
-                     struct tierkv_holding *ret_lock)
+                     const struct tierkv_lock_options *options, const struct lock_turns *turns,
+                     uint64_t wait_ms, struct tierkv_holding *ret_lock)
 {
     char *body = body_make(options, wait_ms);
     if (body == NULL) {
@@ -57,7 +69,8 @@ static int turn_take(struct tierkv_client *client, const char *target,
                                                  .content_type = "application/json",
                                                  .write = true,
                                                  .wait_ms = wait_ms,
-                                                 .queued_ms = wait_ms > 0 ? began_ms : 0},
+                                                 .until_ms = end_ms(client, turns),
+                                                 .queued_ms = wait_ms > 0 ? turns->began_ms : 0},
                                   &root);
     free(body);
     if (status != 0) {
@@ -96,7 +109,7 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
     turns->met = turns->met || client->met;
     for (;;) {
         const uint64_t turn_began_ms = exchange_now_ms(), wait_ms = left_ms(turns);
-        status = turn_take(client, target, options, turns->began_ms,
+        status = turn_take(client, target, options, turns,
                            wait_ms < TURN_MS_MAX ? wait_ms : TURN_MS_MAX, ret_lock);
         turns->met = turns->met || client->met;
         if (!lock_turns_go_on(client, turns, status)) {
