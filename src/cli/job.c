@@ -52,10 +52,6 @@ int job_signal_wait(const sigset_t *signals, uint64_t until_ms)
 
 static _Noreturn void command_execute(char **arguments, const sigset_t *mask, pid_t guard)
 {
-    setpgid(0, 0);
-    if (isatty(STDIN_FILENO)) {
-        tcsetpgrp(STDIN_FILENO, getpid());
-    }
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guard) {
         _exit(CLI_FAILED);
@@ -72,11 +68,13 @@ static _Noreturn void command_execute(char **arguments, const sigset_t *mask, pi
 struct guard {
     struct job_shared *shared;
     pid_t parent, command;
+    int tripwire[2];
+    bool shares_group; /* The command stays in tierkv's process group */
     uint64_t grace_ms;
     uint64_t kill_ms;    /* UINT64_MAX until the processes have got SIGTERM */
     int code;            /* -1 while the command runs */
     bool is_interrupted; /* A signal has asked the job to end */
-    bool has_term;       /* The command's group has got SIGTERM */
+    bool has_term;       /* guard_signal() has sent SIGTERM */
 };
 
 /* When one end of the pipe closes, as by the guard's death, the other end sends SIGKILL to the group. With the
@@ -107,11 +105,21 @@ static bool guard_reap(struct guard *guard)
     return ended == 0;
 }
 
+/* To the command's group. A shared group has other members, such as a pager, so then to all descendants. */
+static void guard_signal(const struct guard *guard, int number)
+{
+    if (!guard->shares_group) {
+        kill(-guard->command, number);
+    } else if (offspring_signal(number, 0) == 0 && guard->code < 0) {
+        kill(guard->command, number);
+    }
+}
+
 static void guard_pass(struct guard *guard, int number)
 {
     for (size_t i = 0; i < SIGNALS_PASSED_N; i++) {
         if (number == signals_passed[i]) {
-            kill(-guard->command, number);
+            guard_signal(guard, number);
             guard->is_interrupted |= number != SIGUSR1 && number != SIGUSR2;
             guard->has_term |= number == SIGTERM;
         }
@@ -123,10 +131,12 @@ static void guard_terminate(struct guard *guard, uint64_t now_ms)
 {
     guard->kill_ms = now_ms + guard->grace_ms;
     if (!guard->has_term) {
-        kill(-guard->command, SIGTERM);
+        guard_signal(guard, SIGTERM);
     }
-    kill(-guard->command, SIGCONT);
-    offspring_signal(SIGTERM, guard->command);
+    guard_signal(guard, SIGCONT);
+    if (!guard->shares_group) {
+        offspring_signal(SIGTERM, guard->command);
+    }
 }
 
 static void guard_watch(struct guard *guard)
@@ -150,7 +160,7 @@ static void guard_watch(struct guard *guard)
         const uint64_t next_ms =
             must_end ? least(guard->kill_ms, shared->kill_ms) : shared->term_ms;
         if (must_end && now_ms >= next_ms) {
-            kill(-guard->command, SIGKILL);
+            guard_signal(guard, SIGKILL);
             offspring_signal(SIGKILL, 0);
         }
         /* A process that was born during the search is found after its parent's SIGCHLD. */
@@ -160,8 +170,6 @@ static void guard_watch(struct guard *guard)
 
 static _Noreturn void guard_run(struct guard *guard, char **arguments, const sigset_t *mask)
 {
-    /* Whoever kills tierkv by its process group or its name spares the guard. */
-    setpgid(0, 0);
     prctl(PR_SET_NAME, "lock-guard");
     prctl(PR_SET_PDEATHSIG, SIGNAL_LOOK);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -170,30 +178,65 @@ static _Noreturn void guard_run(struct guard *guard, char **arguments, const sig
         _exit(CLI_UNAVAILABLE);
     }
     const pid_t self = getpid();
-    int tripwire[2];
-    if (pipe2(tripwire, O_CLOEXEC) != 0 || (guard->command = fork()) < 0) {
+    guard->command = fork();
+    if (guard->command < 0) {
         fprintf(stderr, "tierkv: %s\n", strerror(errno));
         _exit(CLI_FAILED);
     }
     if (guard->command == 0) {
-        tripwire_set(tripwire, getpid());
+        if (!guard->shares_group) {
+            setpgid(0, 0);
+            tripwire_set(guard->tripwire, getpid());
+        } else if (getpgrp() == guard->parent) { /* Else the group is that of a calling script */
+            tripwire_set(guard->tripwire, guard->parent);
+        }
         command_execute(arguments, mask, self);
     }
-    setpgid(guard->command, guard->command);
+    if (!guard->shares_group) {
+        setpgid(guard->command, guard->command);
+    }
+    /* Whoever kills or stops tierkv by its process group or its name spares the guard. From another session it
+     * has no part in job control: the kernel can still tell that no shell looks after a group. */
+    setsid();
     guard_watch(guard);
-    tripwire_set(tripwire, 0);
+    tripwire_set(guard->tripwire, 0);
     _exit(guard->code);
 }
 
 /* ---- tierkv ---- */
 
 /* For the handler, which may only use this. */
-static volatile sig_atomic_t signal_target;
+static volatile sig_atomic_t signal_target, has_control_c;
 
-static void signal_pass(int number)
+static void signal_pass(int number, siginfo_t *info, void *context)
 {
-    if (signal_target > 0) {
+    (void)context;
+    const int error = errno;
+    /* What was typed at the terminal has reached the command, too. */
+    if (info->si_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT)) {
+        has_control_c = number == SIGINT;
+    } else if (signal_target > 0) {
         kill(signal_target, number);
+    }
+    errno = error;
+}
+
+static bool has_terminal(void)
+{
+    const int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd >= 0) {
+        close(fd);
+    }
+    return fd >= 0 || tcgetpgrp(STDIN_FILENO) >= 0;
+}
+
+static void tripwire_close(int ends[2])
+{
+    for (size_t i = 0; i < 2; i++) {
+        if (ends[i] >= 0) {
+            close(ends[i]);
+        }
+        ends[i] = -1;
     }
 }
 
@@ -208,6 +251,8 @@ bool job_start(char **arguments, struct job_limits limits, uint64_t grace_ms, st
     shared->kill_ms = limits.kill_ms;
     struct guard guard = {.shared = shared,
                           .parent = getpid(),
+                          .tripwire = {-1, -1},
+                          .shares_group = has_terminal(),
                           .grace_ms = grace_ms,
                           .kill_ms = UINT64_MAX,
                           .code = -1};
@@ -216,22 +261,28 @@ bool job_start(char **arguments, struct job_limits limits, uint64_t grace_ms, st
     sigprocmask(SIG_SETMASK, &all, &mask);
     signal(SIGCHLD, SIG_DFL);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    const pid_t pid = fork();
+    const pid_t pid = pipe2(guard.tripwire, O_CLOEXEC) == 0 ? fork() : -1;
     if (pid == 0) {
         guard_run(&guard, arguments, &mask);
+    }
+    /* In a shared group the wire would hit tierkv, so it holds until both are dead. */
+    if (pid < 0 || !guard.shares_group) {
+        tripwire_close(guard.tripwire);
     }
     if (pid < 0) {
         munmap(shared, sizeof(*shared));
         return false;
     }
     signal_target = pid;
+    const struct sigaction action = {.sa_sigaction = signal_pass,
+                                     .sa_flags = SA_SIGINFO | SA_RESTART};
     for (size_t i = 0; i < SIGNALS_PASSED_N; i++) {
-        signal(signals_passed[i], signal_pass);
+        sigaction(signals_passed[i], &action, NULL);
     }
     sigaddset(&mask, SIGCHLD);
-    sigaddset(&mask, SIGTTOU); /* The terminal is the command's now */
     sigprocmask(SIG_SETMASK, &mask, NULL);
-    *ret_job = (struct job){.guard = pid, .shared = shared};
+    *ret_job = (struct job){
+        .guard = pid, .shared = shared, .tripwire = {guard.tripwire[0], guard.tripwire[1]}};
     return true;
 }
 
@@ -264,14 +315,27 @@ bool job_wait(const struct job *job, uint64_t until_ms, int *ret_code)
     while (WIFSIGNALED(status) && offspring_signal(SIGKILL, 0) > 0 && wait(NULL) > 0) {
     }
     *ret_code = code_of(status);
+    if (*ret_code !=
+        SIGNAL_STATUS + SIGINT) { /* The command has dealt with it, as an editor does */
+        has_control_c = false;
+    }
     return true;
 }
 
 void job_close(struct job *job)
 {
-    if (isatty(STDIN_FILENO)) {
-        tcsetpgrp(STDIN_FILENO, getpgrp());
+    if (job->tripwire[0] >= 0) {
+        tripwire_set(job->tripwire, 0);
+        tripwire_close(job->tripwire);
     }
     munmap(job->shared, sizeof(*job->shared));
     *job = (struct job){0};
+}
+
+void job_interrupt_raise(void)
+{
+    if (has_control_c) {
+        signal(SIGINT, SIG_DFL);
+        raise(SIGINT);
+    }
 }

@@ -2,9 +2,13 @@
  *
  * A guard process stands between tierkv and the command. It adopts all orphans of the command, and it has its
  * own clock. So it ends all processes of the job in time, even if tierkv is killed, stopped or blocked. If the
- * guard is killed, tierkv ends them. If both are, the kernel ends the command's process group.
+ * guard is killed, tierkv ends them. If both are, the kernel ends the command, and its process group unless
+ * that is the group of tierkv's caller.
  *
- * Signals to tierkv are passed on to that group. A process has one job at most, and no other threads. */
+ * With a controlling terminal the command stays in tierkv's process group, so that the shell's job control
+ * treats them as one. Without one it gets a group of its own.
+ *
+ * Signals to tierkv are passed on. A process has one job at most, and no other threads. */
 #ifndef TIERKV_CLI_JOB_H
 #define TIERKV_CLI_JOB_H
 
@@ -25,6 +29,7 @@ struct job_limits {
 struct job {
     pid_t guard;
     struct job_shared *shared;
+    int tripwire[2];
 };
 
 /* Starts the command. If tierkv dies, or a signal ends the command, the remaining processes get SIGTERM, and
@@ -39,6 +44,9 @@ bool job_is_overdue(const struct job *job);
 bool job_wait(const struct job *job, uint64_t until_ms, int *ret_code);
 /* After the job has ended. */
 void job_close(struct job *job);
+/* Ends this process by SIGINT if Ctrl-C has ended the job, or came after it. Only then does a calling shell
+ * end its script. */
+void job_interrupt_raise(void);
 
 /* Returns one of these blocked signals, or -1: at that time, or earlier. */
 int job_signal_wait(const sigset_t *signals, uint64_t until_ms);

@@ -209,12 +209,14 @@ int cli_run_lock(struct cli *cli, char **arguments, int n)
         .cli = cli, .key = arguments[0], .ttl_ms = cli->ttl_ms != 0 ? cli->ttl_ms : TTL_MS_DEFAULT};
     const int status = lock_take(&holding);
     if (status != 0) {
-        return cli_report(cli, status);
+        /* The command has not run, and a lock that nobody renews ends by itself. */
+        return cli_report(cli, status == TIERKV_OUTCOME_UNKNOWN ? TIERKV_UNAVAILABLE : status);
     }
     const int code = n > 1 ? command_run(&holding, arguments + 1) : signal_wait(&holding);
     if (holding.loss == NULL) {
         cli->client->timeout_ms = (uint32_t)cli->timeout_ms;
         tierkv_unlock(cli->client, holding.key, strlen(holding.key), &holding.lock);
     }
+    job_interrupt_raise();
     return code;
 }

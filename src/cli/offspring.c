@@ -12,6 +12,8 @@
 
 /* Numbers that are used again during the search could form a circle. */
 #define GENERATIONS_MAX 4096
+/* So many get the signal only after the search. Else it would also find what they start to clean up. */
+#define DEFERRED_MAX 4096
 
 /* 0: the process is gone. */
 static pid_t parent_of(pid_t pid)
@@ -54,14 +56,22 @@ size_t offspring_signal(int number, pid_t spared_group)
         return 0;
     }
     const pid_t self = getpid();
+    pid_t deferred[DEFERRED_MAX];
     size_t n = 0;
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
         const pid_t pid = atoi(entry->d_name);
         if (descends(pid, self) && (spared_group == 0 || getpgid(pid) != spared_group)) {
-            kill(pid, number);
+            if (n < DEFERRED_MAX) {
+                deferred[n] = pid;
+            } else {
+                kill(pid, number);
+            }
             n++;
         }
     }
     closedir(folder);
+    for (size_t i = 0; i < n && i < DEFERRED_MAX; i++) {
+        kill(deferred[i], number);
+    }
     return n;
 }

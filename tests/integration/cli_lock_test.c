@@ -12,8 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Without a terminal, even if the test has one. */
 #define LOCK(...)                                                                                  \
-    process_start((const char *const[]){TIERKV_PATH, "lock", __VA_ARGS__, NULL}, "output")
+    process_start(                                                                                 \
+        (const char *const[]){"/usr/bin/env", "setsid", TIERKV_PATH, "lock", __VA_ARGS__, NULL},   \
+        "output")
 
 static struct cluster *cluster;
 
@@ -114,6 +117,57 @@ static void a_job_has_the_terminal_and_ends_with_control_c(void **state)
     assert_int_equal(kill(pid_in("typed", "pid"), 0), -1);
 }
 
+/* The awaited texts differ from the echo of what is typed. */
+static void a_shell_controls_the_job_like_any_other(void **state)
+{
+    static struct terminal terminal;
+    setenv("T", TIERKV_PATH, 1);
+    setenv("JOB", job, 1);
+    terminal_open((const char *const[]){"/usr/bin/env", "HISTFILE=", "bash", "--norc",
+                                        "--noediting", "-ib", NULL},
+                  &terminal);
+
+    /* A reader behind a pipe has the terminal. */
+    terminal_type(&terminal, "$T lock piped sh -c 'echo; until [ -e read ]; do sleep 0.05; done' | "
+                             "(read x; read x </dev/tty; touch read; echo \"<$x>\")\npage\n");
+    terminal_await(&terminal, "<page>");
+
+    /* It starts in the background, and goes through fg and Ctrl-Z. */
+    terminal_type(&terminal,
+                  "$T lock --ttl 1m moved sh -c 'read x; echo \"<$x>\"; "
+                  "until [ -e resumed ]; do sleep 0.05; done; read x; echo \"<$x>\"' &\n");
+    terminal_await(&terminal, "Stopped");
+    terminal_type(&terminal, "fg\none\n");
+    terminal_await(&terminal, "<one>");
+    terminal_type(&terminal, "\x1a");
+    terminal_await(&terminal, "Stopped");
+    terminal_type(&terminal, "touch resumed; fg; echo \"<$?>\"\ntwo\n");
+    terminal_await(&terminal, "<two>");
+    terminal_await(&terminal, "<0>");
+
+    /* Ctrl-C ends a calling script. */
+    terminal_type(
+        &terminal,
+        "bash -c '$T lock called sh -c \"echo [\\$0]; exec sleep 200\" in; touch went-on'\n");
+    terminal_await(&terminal, "[in]");
+    terminal_type(&terminal, "\x03"
+                             "echo \"<$?>\"\n");
+    terminal_await(&terminal, "<130>");
+    assert_int_equal(access("went-on", F_OK), -1);
+
+    /* A stopped job ends before its lock passes on. */
+    terminal_type(&terminal, "$T lock --ttl 3s paused sh -c \"$JOB\" paused\n");
+    pid_in("paused", "near");
+    pid_in("paused", "far");
+    terminal_type(&terminal, "\x1a");
+    terminal_await(&terminal, "Stopped");
+    assert_int_equal(
+        process_wait(LOCK("paused", "sh", "-c", successor, "paused", "near", "far"), WAIT_MS_MAX),
+        0);
+    terminal_type(&terminal, "fg; exit\n");
+    assert_true(terminal_close(&terminal) > 128);
+}
+
 /* ---- The wait ---- */
 
 static long ask(size_t node, const char *method, const char *path, const char *body)
@@ -150,12 +204,27 @@ static void a_waiter_outlasts_an_outage_and_a_hung_leader(void **state)
     cluster_node_signal(cluster, leader, SIGCONT);
 }
 
+static void a_wait_that_ends_in_an_outage_reports_the_outage(void **state)
+{
+    const size_t leader = cluster_wait_leader(cluster);
+    WAIT_UNTIL(ask(leader, "POST", "/lock/late", "{\"ttl\":\"1h\"}") == 200);
+    const uint64_t before = applied(leader);
+    const pid_t waiter = LOCK("--timeout", "2s", "--wait", "1s", "late", "true");
+    WAIT_UNTIL(applied(leader) > before);
+    cluster_kill(cluster);
+    const int code = process_wait(waiter, WAIT_MS_MAX);
+    assert_true(code == 3 || code == 1); /* 1: the outage came too late */
+    cluster_restart(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_command_that_ends_by_itself_may_leave_a_daemon),
         cmocka_unit_test(a_job_has_the_terminal_and_ends_with_control_c),
+        cmocka_unit_test(a_shell_controls_the_job_like_any_other),
         cmocka_unit_test(all_processes_end_before_the_lock_passes_on),
+        cmocka_unit_test(a_wait_that_ends_in_an_outage_reports_the_outage),
         cmocka_unit_test(a_waiter_outlasts_an_outage_and_a_hung_leader),
     };
     return cmocka_run_group_tests(tests, start, stop);
