@@ -439,6 +439,10 @@ static void bash_completes_commands_and_options(void **state)
     bash_offers("nothing", "\n");
     bash_offers("get e/te", "e/text\n");
     bash_offers("--json watch --prefix e", "e/\n");
+    /* Their common beginning must not end with the backslash. */
+    free(RUN(0, "", "put", "half/1 a", "x"));
+    free(RUN(0, "", "put", "half/1$b", "x"));
+    bash_offers("get half/", "half/1\\ a half/1\\$b half/1\n");
 }
 
 int main(void)
