@@ -53,11 +53,18 @@ static int key_check(const struct tls_side_options *options, const struct side_m
 static int purpose_check(const char *path, X509 *certificate, enum tls_side side,
                          struct tls_problem *problem)
 {
-    if (X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) != 1) {
+    const bool serves = X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) == 1;
+    const bool calls =
+        side != TLS_PEERS || X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) == 1;
+    if ((!serves || !calls) && (X509_get_key_usage(certificate) & KU_DIGITAL_SIGNATURE) == 0) {
+        return tls_problem_set(problem, path,
+                               "the certificate lacks the key usage digitalSignature");
+    }
+    if (!serves) {
         return tls_problem_set(problem, path,
                                "the certificate is not for servers: it lacks the usage serverAuth");
     }
-    if (side == TLS_PEERS && X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
+    if (!calls) {
         return tls_problem_set(problem, path,
                                "the certificate lacks the usage clientAuth, which a node needs to "
                                "call its peers");
@@ -222,6 +229,17 @@ int material_read(const struct tls_side_options options[static TLS_SIDES],
                ? served_chain_check(options[TLS_CLIENTS].certificate, ret_material, previous,
                                     problem)
                : 0;
+}
+
+bool material_is_revoked(const struct material *material, enum tls_side which)
+{
+    const struct side_material *side = &material->sides[which];
+    if (certificate_of(side) == NULL || (which == TLS_CLIENTS && is_vouched_for(material, side))) {
+        return false;
+    }
+    return chain_verify(&side->verifier, side, "ssl_server") == X509_V_ERR_CERT_REVOKED ||
+           chain_verify(&material->sides[TLS_PEERS].verifier, side, "ssl_server") ==
+               X509_V_ERR_CERT_REVOKED;
 }
 
 void material_free(struct material *material)

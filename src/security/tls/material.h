@@ -23,6 +23,8 @@ struct material {
 int material_read(const struct tls_side_options options[static TLS_SIDES],
                   const struct material *previous, struct material *ret_material,
                   struct tls_problem *problem);
+/* Whether a list revokes this node's certificate for that side, or an authority of its chain. */
+bool material_is_revoked(const struct material *material, enum tls_side which);
 void material_free(struct material *material);
 
 #endif

@@ -78,7 +78,9 @@ static int node_check(struct tls *tls, const struct material *material, struct t
         *tls->node == '\0' || tls_names_have_node(names, tls->node)
             ? 0
             : tls_problem_set(problem, tls->sides[TLS_PEERS].certificate,
-                              "the certificate lacks the DNS name %s" TLS_NODE_SUFFIX, tls->node);
+                              "the certificate lacks the DNS name %s" TLS_NODE_SUFFIX
+                              " (in the name of a node, upper and lower case differ)",
+                              tls->node);
     pthread_mutex_unlock(&tls->mutex);
     free(names);
     return result;
@@ -146,6 +148,18 @@ static int files_load(struct tls *tls, struct tls_problem *problem)
 
 /* ---- The thread ---- */
 
+static void revocations_warn(const struct tls *tls)
+{
+    for (enum tls_side side = 0; side < TLS_SIDES; side++) {
+        if (material_is_revoked(&tls->material, side)) {
+            log_warning("this node's certificate is revoked: others refuse it, and the node will "
+                        "not start with it",
+                        LOG_TEXT("side", side == TLS_CLIENTS ? "clients" : "peers"),
+                        LOG_TEXT("file", tls->sides[side].certificate));
+        }
+    }
+}
+
 static void files_look(struct tls *tls, uint64_t now_ms)
 {
     const struct stamp before = tls->seen;
@@ -162,6 +176,7 @@ static void files_look(struct tls *tls, uint64_t now_ms)
         tls->problem.text[0] = '\0';
         metrics_add(METRIC_TLS_RELOADS_OK, 1);
         log_info("certificates reloaded");
+        revocations_warn(tls);
     } else if (changed || strcmp(problem.text, tls->problem.text) != 0) {
         tls->problem = problem;
         metrics_add(METRIC_TLS_RELOADS_FAILED, 1);
