@@ -4,6 +4,7 @@
 #include "http/lease_rule.h"
 #include "http/respond.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,22 @@ struct check {
     const struct lease_use *next, *end;
     void (*allowed)(struct request *request);
 };
+
+static void refuse(struct request *request, struct scope lack)
+{
+    struct loop *loop = request->loop;
+    char message[GRANTS_NAME_BYTES_MAX + 256];
+
+    if (caller_check(loop, request->caller, LEASE_RIGHTS, lack) == VERDICT_UNKNOWN) {
+        caller_refuse(request_take(request), loop, VERDICT_UNKNOWN, LEASE_RIGHTS);
+        return;
+    }
+    snprintf(message, sizeof(message),
+             "%s lacks the right write for this lease or session: it is another user's, it has "
+             "keys that the caller may not write, or its maker may not write the new key",
+             request->caller->identity.name);
+    respond_error(request_take(request), loop, 403, "forbidden", message, OUTCOME_NOT_APPLIED);
+}
 
 static bool rule_holds(struct lease_rule *rule, struct loop *loop, const struct caller *caller,
                        const struct replica_lease *lease)
@@ -84,9 +101,7 @@ static void lease_found(struct request *request, const struct replica_operation 
         holds = use->key == NULL || lease_rule_takes(&rule, use->key, use->key_len);
     }
     if (!holds) {
-        const enum verdict verdict = caller_check(loop, request->caller, LEASE_RIGHTS, rule.lack);
-        caller_refuse(request_take(request), loop,
-                      verdict == VERDICT_UNKNOWN ? verdict : VERDICT_DENIED, LEASE_RIGHTS);
+        refuse(request, rule.lack);
         return;
     }
     if (rule.is_settled || has_room(operation->lease, uses, (size_t)(check->next - uses))) {

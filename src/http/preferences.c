@@ -164,6 +164,19 @@ bool preferences_match_holds(const h2o_req_t *req, uint64_t revision)
     return holds;
 }
 
+const char *preferences_mismatch_text(const h2o_req_t *req)
+{
+    struct elements etags = {.headers = &req->headers, .name = H2O_TOKEN_IF_MATCH};
+
+    for (h2o_iovec_t text; element_next(&etags, &text);) {
+        struct etag etag;
+        if (preferences_etag_read(text, &etag) && etag.is_weak) {
+            return "a weak ETag never fits If-Match: send it without W/";
+        }
+    }
+    return "the key has another revision: see the ETag";
+}
+
 bool preferences_has(const h2o_req_t *req, uint64_t revision)
 {
     struct elements etags = {.headers = &req->headers, .name = H2O_TOKEN_IF_NONE_MATCH};

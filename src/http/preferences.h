@@ -19,6 +19,8 @@ struct etag {
 bool preferences_etag_read(h2o_iovec_t text, struct etag *ret_etag);
 /* Whether If-Match lets a read go on. `revision` is that of the answer; 0: it has no ETag. */
 bool preferences_match_holds(const h2o_req_t *req, uint64_t revision);
+/* The message for a key that exists, and fails If-Match. */
+const char *preferences_mismatch_text(const h2o_req_t *req);
 /* Whether If-None-Match names this revision. */
 bool preferences_has(const h2o_req_t *req, uint64_t revision);
 /* The newest revision in If-None-Match, or 0. */

@@ -291,7 +291,7 @@ static void change_refuse(struct request *request, const struct replica_operatio
     }
     const char *text = operation->present == 0 ? "the key does not exist"
                        : h2o_find_header(&req->headers, H2O_TOKEN_IF_MATCH, -1) != -1
-                           ? "the key has another revision: see the ETag"
+                           ? preferences_mismatch_text(req)
                            : "the key exists: see the ETag";
     respond_error(req, loop, 412, "changed", text, OUTCOME_NOT_APPLIED);
 }

@@ -328,8 +328,7 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *que
     if (status == 0 && !preferences_match_holds(req, revision)) {
         tiers_record_release(record);
         value_answer_add_etag(req, revision);
-        respond_error(req, loop, 412, "changed", "the key has another revision: see the ETag",
-                      OUTCOME_NONE);
+        respond_error(req, loop, 412, "changed", preferences_mismatch_text(req), OUTCOME_NONE);
         return;
     }
     if (status == 0 && preferences_has(req, revision)) {

@@ -37,7 +37,7 @@ static void a_write_happens_only_if_its_condition_holds(void **state)
     expect_with(f, "PUT", "/key/a", "If-None-Match: *", "1", 200, "{\"revision\":1}");
     expect_with(f, "PUT", "/key/a", "If-None-Match: *", "2", 412, "the key exists");
     expect_with(f, "PUT", "/key/a", "If-Match: \"9\"", "2", 412, "another revision");
-    expect_with(f, "PUT", "/key/a", "If-Match: W/\"1\"", "2", 412, "\"changed\"");
+    expect_with(f, "PUT", "/key/a", "If-Match: W/\"1\"", "2", 412, "a weak ETag");
     expect_with(f, "PUT", "/key/a", "If-Match: \"1\"", "2", 200, "{\"revision\":2}");
     expect_with(f, "PUT", "/key/a", "If-Match: 2", "3", 200, "{\"revision\":3}");
     expect_with(f, "PUT", "/key/a", "If-None-Match: \"3\"", "4", 412, "\"changed\"");
