@@ -301,8 +301,10 @@ static int directory_wait(const struct restore *restore)
             return -1;
         }
     }
-    log_info("restore is left to the node that founds the cluster of initial_cluster",
-             LOG_TEXT("file", restore->file));
+    log_warning("restore is left to the node that founds the cluster of initial_cluster",
+                LOG_TEXT("file", restore->file),
+                LOG_TEXT("advice", "the first node of initial_cluster needs the setting restore: "
+                                   "without it the cluster begins empty"));
     return 0;
 }
 
