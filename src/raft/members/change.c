@@ -131,15 +131,24 @@ static const char *joiner_of(const struct replica_operation *operation)
     }
 }
 
+/* Whether a later replacement names another new node. One without an incarnation is refused anyway. */
+static bool corrects(const struct replica_join *later, const struct replica_join *earlier)
+{
+    return later->incarnation != 0 && (later->incarnation != earlier->incarnation ||
+                                       strcmp(later->raft_address, earlier->raft_address) != 0 ||
+                                       strcmp(later->http_address, earlier->http_address) != 0);
+}
+
 /* Whether the removal ends this join of the same node. Otherwise the two would undo each other's
- * work for ever. A repeated replacement does not end itself. */
+ * work for ever. A repeated replacement does not end itself, but a corrected one does. */
 static bool ends_join(const struct replica_operation *removal, const struct replica_operation *join)
 {
     if ((removal->type != REPLICA_REMOVE && removal->type != REPLICA_REPLACE) ||
         joiner_of(join) == NULL || strcmp(joiner_of(join), removal->change->name) != 0) {
         return false;
     }
-    return join->type != removal->type || strcmp(subject_of(join), subject_of(removal)) != 0;
+    return join->type != removal->type || strcmp(subject_of(join), subject_of(removal)) != 0 ||
+           corrects(&removal->change->join, &join->change->join);
 }
 
 /* The removal also takes back the row that the join has proposed, once the table shows it. */
@@ -153,7 +162,14 @@ static void joins_end(struct replica *replica, struct change *removal)
         }
         removal->join_ended = true;
         removal->row_proposed = removal->row_proposed || join->row_proposed;
-        change_explain(join, "the member %s is being removed", removal->operation->change->name);
+        const char *name = removal->operation->change->name;
+        if (join->operation->type == removal->operation->type &&
+            strcmp(subject_of(join->operation), name) == 0) {
+            change_explain(join, "a later replacement of %s names another incarnation or address",
+                           name);
+        } else {
+            change_explain(join, "the member %s is being removed", name);
+        }
         change_finish(replica, join, REPLICA_CONFLICT);
     }
 }
