@@ -7,6 +7,7 @@
 #include "lib/test.h"
 #include "lib/wait.h"
 
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -152,6 +153,97 @@ static void a_node_that_has_just_joined_tells_its_new_address(void **state)
     cluster_stop(cluster);
 }
 
+static void a_node_that_has_never_joined_answers_no_stale_read(void **state)
+{
+    static const struct http_request requests[] = {
+        {.path = "/key/a?level=stale"},
+        {.path = "/key/a?level=stale&wait=1s"},
+        {.path = "/key?prefix=&level=stale"},
+        {.path = "/history/a?level=stale"},
+        {.path = "/members"},
+        {.method = "POST",
+         .path = "/v3/kv/range",
+         .body = "{\"key\":\"YQ==\",\"serializable\":true}"},
+        {.method = "POST",
+         .path = "/v3/kv/txn",
+         .body = "{\"success\":[{\"request_range\":{\"key\":\"YQ==\",\"serializable\":true}}]}"},
+        {.method = "POST", .path = "/v3/cluster/member/list", .body = "{}"}};
+    struct cluster *cluster = cluster_new(2, flags);
+    size_t n_answered = 0;
+
+    cluster_node_start(cluster, 1);
+    WAIT_UNTIL(http_get_status(cluster_address(cluster, 1), "/livez") == 200);
+    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
+        struct http_request request = requests[i];
+        request.address = cluster_address(cluster, 1);
+        const long status = http_status(request);
+        if (status != 503) {
+            print_message("%s: status %ld\n", request.path, status);
+            n_answered++;
+        }
+    }
+    assert_int_equal(n_answered, 0);
+    cluster_stop(cluster);
+}
+
+struct replacement {
+    struct cluster *cluster;
+    const char *incarnation;
+    struct http_answer answer;
+};
+
+/* Replaces n2 by itself. */
+static void *replacement_run(void *argument)
+{
+    struct replacement *replacement = argument;
+    struct cluster *cluster = replacement->cluster;
+    char body[256];
+
+    snprintf(body, sizeof(body),
+             "{\"id\":\"n2\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\",\"incarnation\":\"%s\"}",
+             cluster_address(cluster, 2), cluster_raft_address(cluster, 2),
+             replacement->incarnation);
+    http_run(&(struct http_request){.method = "POST",
+                                    .address = cluster_address(cluster, 0),
+                                    .path = "/members/n2/replace?force=true",
+                                    .body = body,
+                                    .follow = true},
+             &replacement->answer);
+    return NULL;
+}
+
+static void a_corrected_replacement_ends_the_wrong_one(void **state)
+{
+    /* Without elections, which would end the wrong one, too. */
+    struct cluster *cluster = cluster_start(
+        NODES, (const char *const[]){"--election-timeout=5s", "--heartbeat=50ms", NULL});
+    static struct replacement wrong; /* Its thread outlives a test that fails */
+    pthread_t thread;
+    json_t *status;
+
+    cluster_node_kill(cluster, 2);
+    temp_folder_remove(cluster_directory(cluster, 2));
+    cluster_node_start(cluster, 2);
+    WAIT_UNTIL((status = cluster_status(cluster, 2)) != NULL);
+    wrong = (struct replacement){.cluster = cluster, .incarnation = "0123456789abcdef"};
+    assert_int_equal(pthread_create(&thread, NULL, replacement_run, &wrong), 0);
+    WAIT_UNTIL(leader_lists(cluster, "\"spare\""));
+
+    struct replacement right = {.cluster = cluster,
+                                .incarnation =
+                                    json_string_value(json_object_get(status, "incarnation"))};
+    replacement_run(&right);
+    pthread_join(thread, NULL);
+    assert_int_equal(wrong.answer.status, 409);
+    assert_non_null(strstr(wrong.answer.body, "a later replacement of n2"));
+    assert_int_equal(right.answer.status, 200);
+    cluster_node_wait_ready(cluster, 2);
+    http_free(&wrong.answer);
+    http_free(&right.answer);
+    json_decref(status);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +257,9 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_node_that_has_just_joined_tells_its_new_address,
                                   cluster_teardown),
+        cmocka_unit_test_teardown(a_node_that_has_never_joined_answers_no_stale_read,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_corrected_replacement_ends_the_wrong_one, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 
 #include "api/etcd/permit.h"
 #include "api/etcd/select.h"
+#include "http/forward.h"
 
 #include <stdatomic.h>
 
@@ -186,7 +187,7 @@ static enum step range_begin(struct call *call)
     if (!permit_span(call, RIGHT_READ, &call->span)) {
         return STEP_DONE;
     }
-    if (request->serializable) {
+    if (request->serializable && !forward_lacks_state(call->loop)) {
         return range_read(call);
     }
     call->resume = range_confirmed;

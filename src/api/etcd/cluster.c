@@ -4,6 +4,8 @@
  * borrows, since the client may go away before. */
 #include "api/etcd/cluster.h"
 
+#include "http/forward.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,7 +92,7 @@ static enum step list(struct call *call)
 
 void cluster_list(struct call *call, bool linearizable)
 {
-    call->resume = linearizable ? list : listed;
+    call->resume = linearizable || forward_lacks_state(call->loop) ? list : listed;
 }
 
 /* ---- Changes ---- */

@@ -15,6 +15,7 @@
 #include "api/etcd/txn.h"
 
 #include "api/etcd/call.h"
+#include "http/forward.h"
 
 static enum step attempt_begin(struct call *call);
 static enum step path_run(struct call *call);
@@ -303,7 +304,7 @@ static enum step txn_begin(struct call *call)
     if (error != ETCD_OK) {
         return etcd_call_fail(call, error);
     }
-    call->txn.confirmed = is_serializable(&call->txn);
+    call->txn.confirmed = is_serializable(&call->txn) && !forward_lacks_state(call->loop);
     return txn_permit(call) ? leases_permit(call) : STEP_DONE;
 }
 

@@ -66,7 +66,7 @@ static void consistent_replied(struct request *request, const struct replica_ope
 bool key_is_young_enough(struct loop *loop, const struct uri_query *query)
 {
     if (!query->stale_bounded) {
-        return true;
+        return !forward_lacks_state(loop);
     }
     const uint64_t age_ms = loop_state_age_ms(loop);
     return age_ms != UINT64_MAX && age_ms <= query->stale_ms_max;

@@ -3,6 +3,7 @@
 
 #include "http/body.h"
 #include "http/caller.h"
+#include "http/forward.h"
 #include "http/guard_body.h"
 #include "http/query.h"
 #include "http/request.h"
@@ -350,8 +351,13 @@ static json_t *member_json(const struct replica_member *member, const struct rep
 void members_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct replica_status status;
-    json_t *members = json_array();
 
+    if (forward_lacks_state(loop)) {
+        respond_unavailable(req, loop, "no_leader", "this node belongs to no cluster yet",
+                            OUTCOME_NONE);
+        return;
+    }
+    json_t *members = json_array();
     replica_status(loop->server->options.replica, &status);
     for (size_t i = 0; i < status.n_members; i++) {
         json_array_append_new(members, member_json(&status.members[i], &status));
