@@ -73,7 +73,13 @@ static bool is_alone_and_new(const struct replica *replica)
     const struct raft_configuration *configuration = &driver->raft.configuration;
     const raft_index beginning =
         replica->options.restored_cluster_id != 0 ? driver->configuration_index : 0;
-    return configuration->n == 1 && configuration->servers[0].id == replica->identity.raft_id &&
+    for (unsigned i = 0; i < configuration->n; i++) { /* A spare has only asked to join */
+        const struct raft_server *server = &configuration->servers[i];
+        if ((server->id == replica->identity.raft_id) == (server->role == RAFT_SPARE)) {
+            return false;
+        }
+    }
+    return driver_server_find(driver, replica->identity.raft_id) != NULL &&
            driver->snapshot_index <= beginning;
 }
 

@@ -86,6 +86,30 @@ static void a_node_that_has_other_members_is_not_stopped_by_a_stranger(void **st
     wait_for_agreement(fixture);
 }
 
+/* A member of the old cluster may repeat its request to join, and then refuse the calls of the new one. */
+static void a_request_to_join_does_not_keep_it_from_stopping(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *node = node_lead(fixture, &fixture->nodes[0]);
+    struct replica_change change = {
+        .join = {.name = "old", .incarnation = 1, .http_address = "127.0.0.1:2"}};
+    struct inbox *reply = inbox_new();
+
+    address_choose(change.join.raft_address);
+    assert_int_equal(put(node, "a", "1"), 0);
+    struct replica_operation *operation = replica_change_new(REPLICA_JOIN, &change);
+    operation->reply = reply;
+    assert_int_equal(replica_submit(node->replica, operation), 0);
+    WAIT_UNTIL(status_of(node).n_members == 2);
+    call_the_lost_one(node);
+    const int status = put(node, "a", "2");
+    node_stop(node);
+    assert_ptr_equal(inbox_take(reply), operation);
+    replica_operation_free(operation);
+    inbox_free(reply);
+    assert_int_equal(status, REPLICA_STOPPED);
+}
+
 static void a_node_that_has_yet_to_join_is_not_stopped_by_a_stranger(void **state)
 {
     struct fixture *fixture = *state;
@@ -214,6 +238,7 @@ int main(void)
         TEST(a_node_that_formed_a_cluster_in_place_of_its_old_one_stops),
         TEST(who_does_not_name_another_directory_of_it_in_another_cluster_stops_no_node),
         TEST(a_node_that_has_other_members_is_not_stopped_by_a_stranger),
+        TEST(a_request_to_join_does_not_keep_it_from_stopping),
         TEST(a_node_that_has_yet_to_join_is_not_stopped_by_a_stranger),
         TEST(a_node_that_has_long_been_in_use_is_not_stopped_by_a_stranger),
         TEST(a_member_with_a_restored_backup_stops),
