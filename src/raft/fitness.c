@@ -37,6 +37,8 @@
  * a successor, and when the next one is tried. */
 #define STALL_TIMEOUTS    3
 #define HANDOVER_TIMEOUTS 3
+/* Longer than a large flush takes, and than the engine waits for the history or the cold disk. */
+#define FLUSH_STALL_MS 20000
 /* How long a follower has no room for the next entries before it asks for the whole state, and the
  * longest pause between two attempts. */
 #define LACKS_MS_MIN       5000
@@ -252,6 +254,21 @@ static bool disk_hangs(struct replica *replica)
            STALL_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
 }
 
+/* A leader that waits for a flush begins no write to its log, which could show that the disk hangs. */
+static bool flush_hangs(struct replica *replica)
+{
+    struct fitness *fitness = &replica->fitness;
+    struct tiers_position durable;
+    tiers_position_durable(replica->tiers, &durable);
+    if (durable.index != fitness->durable_index || durable.index >= replica->driver.applied ||
+        !propose_waits_for_flush(replica) || tiers_no_space(replica->tiers) ||
+        fitness->cold_disk.state != REPLICA_COLD_WORKS) {
+        fitness->durable_index = durable.index;
+        fitness->looks_without_flush = 0;
+    }
+    return ++fitness->looks_without_flush * REPLICA_HOUSEKEEPING_MS > FLUSH_STALL_MS;
+}
+
 static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
 {
     const struct disk_room *room = &replica->fitness.room;
@@ -372,7 +389,8 @@ static void refusal_tell(struct replica *replica, const char *refusal)
 
 void fitness_check(struct replica *replica)
 {
-    bool hangs = disk_hangs(replica);
+    const bool log_hangs = disk_hangs(replica);
+    const bool hangs = flush_hangs(replica) || log_hangs;
     disk_look(replica, DISK_CHECK_MS);
     state_ask(replica);
     if (hangs != replica->fitness.disk_hangs) {

@@ -19,6 +19,7 @@ struct fitness {
     struct disk_room room;
     raft_index flush_asked; /* See truncate_flush_ask */
     uint64_t appends_done, looks_without_append;
+    uint64_t durable_index, looks_without_flush;
     unsigned handovers;      /* Number of attempts since this leader became unfit */
     uint64_t handed_over_ms; /* When the last attempt began */
     raft_index lacks_behind; /* There is no room for the entries after this one; 0: there is */

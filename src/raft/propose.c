@@ -193,14 +193,19 @@ static size_t log_bytes_max(const struct replica *replica)
     return LOG_BYTES_FACTOR * replica->options.log_cache_bytes;
 }
 
+bool propose_waits_for_flush(struct replica *replica)
+{
+    return truncate_log_bytes(replica) >= log_bytes_max(replica) ||
+           !tiers_apply_ready(replica->tiers);
+}
+
 void propose_pump(struct replica *replica)
 {
     struct propose *propose = &replica->propose;
     while (propose->pending != NULL && driver_is_leader(&replica->driver) &&
            !driver_transferring(&replica->driver) &&
            propose->n_batches < replica->options.entries_in_flight_max &&
-           truncate_log_bytes(replica) < log_bytes_max(replica) &&
-           tiers_apply_ready(replica->tiers)) {
+           !propose_waits_for_flush(replica)) {
         if (!batch_submit(replica)) {
             break;
         }

@@ -53,6 +53,8 @@ void propose_pump(struct replica *replica);
 /* Applies the commands of a committed entry and returns its operations. 0 or a TIERS_ code. */
 int propose_apply(struct replica *replica, raft_index index, raft_term term,
                   const struct raft_buffer *payload, struct state_effects *ret_effects);
+/* Whether the log in memory or the engine is full, so that a leader would propose nothing. */
+bool propose_waits_for_flush(struct replica *replica);
 /* Returns clients' writes that are not in an entry yet. Without deletes_too, deletes stay. */
 void propose_refuse(struct replica *replica, bool deletes_too, int status);
 /* For a loss of leadership. Returns the writes in flight with an unknown outcome. Pending writes
