@@ -172,11 +172,10 @@ bool mover_flush_held_back(struct mover *mover)
     tiers_position_durable(mover->tiers, &durable);
     pthread_mutex_lock(&mover->mutex);
     /* Asks under the mutex, so that a limit that rises meanwhile is not missed. */
-    bool held_back =
-        durable.index < mover->requests.flush_goal && dirty_held_back(mover->tiers->dirty);
-    mover->requests.flush_held_back = held_back;
+    bool is_short = durable.index < mover->requests.flush_goal;
+    mover->requests.flush_held_back = is_short && dirty_held_back(mover->tiers->dirty);
     pthread_mutex_unlock(&mover->mutex);
-    return held_back;
+    return is_short;
 }
 
 void mover_flush_answer(struct mover *mover, uint64_t ticket, int status)

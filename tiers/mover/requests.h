@@ -42,8 +42,8 @@ bool mover_is_called(struct mover *mover);
 bool mover_flush_wanted(struct mover *mover, uint64_t *ret_ticket);
 /* Whether an applier waits, or a caller of tiers_flush_soon has come since the last flush. */
 bool mover_flush_urgent(struct mover *mover);
-/* Whether callers must wait because of tiers_flush_limit. Until it is raised they do not count as
- * waiting for a flush. */
+/* Whether callers must wait on, because a flush has not reached their groups. While tiers_flush_limit
+ * is the reason, they do not count as waiting for a flush. */
 bool mover_flush_held_back(struct mover *mover);
 /* A flush has ended that began after the ticket was read. Answers its callers, and calls on_ready
  * if an applier waits and may go on. */

@@ -106,6 +106,37 @@ static void a_flush_waits_until_the_limit_lets_it_go_on(void **state)
     assert_int_equal(f->durable_index, model->index);
 }
 
+static atomic_bool wavers;
+
+static void *limit_waver(void *tiers)
+{
+    for (unsigned i = 0; atomic_load(&wavers); i++) {
+        tiers_flush_limit(tiers, i % 4 == 0 ? UINT64_MAX : 1);
+    }
+    tiers_flush_limit(tiers, UINT64_MAX);
+    return NULL;
+}
+
+/* The limit may rise just after it has held a flush back. */
+static void a_flush_returns_only_when_all_is_durable_however_the_limit_moves(void **state)
+{
+    struct fixture *f = *state;
+    struct model *model = fixture_model(f, 3);
+    struct tiers_position durable = {0};
+    pthread_t thread;
+    fixture_open(f, true);
+    atomic_store(&wavers, true);
+    assert_int_equal(pthread_create(&thread, NULL, limit_waver, f->tiers), 0);
+    for (int i = 0; i < 100 && durable.index == model->index; i++) {
+        model_put_group(f->tiers, model, 0, 10);
+        (void)tiers_flush(f->tiers);
+        tiers_position_durable(f->tiers, &durable);
+    }
+    atomic_store(&wavers, false);
+    pthread_join(thread, NULL);
+    assert_int_equal(durable.index, model->index);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
@@ -114,6 +145,7 @@ int main(void)
         TEST(closing_leaves_the_rest_to_the_log),
         TEST(too_many_bytes_that_may_not_be_flushed_stop_the_applier),
         TEST(a_flush_waits_until_the_limit_lets_it_go_on),
+        TEST(a_flush_returns_only_when_all_is_durable_however_the_limit_moves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
