@@ -84,7 +84,7 @@ bool mover_flush_step(struct mover *mover, bool yields)
     }
     mover->batches_since_flush = 0;
     int status = mover_flush_run(mover, wanted);
-    bool held_back = wanted && status == 0 && mover_flush_held_back(mover);
+    bool held_back = status == 0 && mover_flush_held_back(mover);
     mover_flush_answer(mover, held_back ? 0 : ticket, status);
     return true;
 }

@@ -110,25 +110,34 @@ static atomic_bool wavers;
 
 static void *limit_waver(void *tiers)
 {
-    for (unsigned i = 0; atomic_load(&wavers); i++) {
-        tiers_flush_limit(tiers, i % 4 == 0 ? UINT64_MAX : 1);
+    const time_t end =
+        time(NULL) + 3; /* A busy machine seldom runs the mover while the limit is up */
+    for (unsigned i = 0; atomic_load(&wavers) && time(NULL) < end; i++) {
+        struct tiers_position durable;
+        tiers_position_durable(tiers, &durable);
+        tiers_flush_limit(tiers, i % 512 == 0 ? UINT64_MAX : i % 64 == 0 ? durable.index + 2 : 1);
     }
     tiers_flush_limit(tiers, UINT64_MAX);
     return NULL;
 }
 
-/* The limit may rise just after it has held a flush back. */
+/* The limit may rise just after it has held a flush back, or just before another flush falls due. */
 static void a_flush_returns_only_when_all_is_durable_however_the_limit_moves(void **state)
 {
     struct fixture *f = *state;
     struct model *model = fixture_model(f, 3);
     struct tiers_position durable = {0};
     pthread_t thread;
+    f->options.now_ms = NULL;
+    f->options.flush_interval_ms = 1;
+    f->options.flush_bytes = 4096;
     fixture_open(f, true);
     atomic_store(&wavers, true);
     assert_int_equal(pthread_create(&thread, NULL, limit_waver, f->tiers), 0);
-    for (int i = 0; i < 100 && durable.index == model->index; i++) {
-        model_put_group(f->tiers, model, 0, 10);
+    for (int i = 0; i < 40 && durable.index == model->index; i++) {
+        for (uint64_t key = 0; key < 3; key++) { /* A generation each */
+            model_put_group(f->tiers, model, key, 5000);
+        }
         (void)tiers_flush(f->tiers);
         tiers_position_durable(f->tiers, &durable);
     }
