@@ -148,7 +148,7 @@
       "Backup from which this node founds a new cluster; - reads standard input.",                 \
       "Use it with data-dir and cold-dir empty. With initial-cluster only the first node "         \
       "restores. "                                                                                 \
-      "Afterwards the setting has no effect: remove it.")                                          \
+      "Remove the setting afterwards.")                                                            \
     X(ms, backup_keep, "5m", 0, 86400000, CLUSTER, MORE,                                           \
       "Time for which the snapshot of an interrupted backup is kept, so that it can go on.",       \
       "Raise it if connections to the machine that stores the backups fail for longer.")           \
