@@ -245,6 +245,19 @@ static void tell_missing(struct comparison *comparison)
     comparison->n_missing++;
 }
 
+/* A number that may have a fraction, such as the time that a lease has left, is now and then whole. */
+static bool facts_satisfy(const struct facts *facts, const char *fact)
+{
+    const char *type = strrchr(fact, ' ');
+    char whole[LINE_BYTES + 8];
+
+    if (strncmp(fact, "field ", 6) != 0 || strcmp(type, " real") != 0) {
+        return facts_have(facts, fact);
+    }
+    snprintf(whole, sizeof(whole), "%.*s integer", (int)(type - fact), fact);
+    return facts_have(facts, fact) || facts_have(facts, whole);
+}
+
 static void compare_line(struct comparison *comparison, FILE *list, char line[LINE_BYTES])
 {
     bool corrected = strncmp(line, "corrected ", 10) == 0;
@@ -259,7 +272,7 @@ static void compare_line(struct comparison *comparison, FILE *list, char line[LI
         ask(comparison->question, &comparison->facts);
         comparison->question_is_told = false;
     } else if (line[0] != '\0' && line[0] != '#' && !corrected &&
-               !facts_have(&comparison->facts, line)) {
+               !facts_satisfy(&comparison->facts, line)) {
         memcpy(comparison->absent, line, LINE_BYTES);
     }
 }
