@@ -37,7 +37,7 @@ enum history_verdict history_check(const struct history_op *ops, size_t n);
 
 /* Prints why a history is not linearizable: the first operation that fits no order, and the few that
  * it conflicts with. Prints nothing for a history that is linearizable. */
-void history_explain(FILE *out, const struct history_op *ops, size_t n);
+void history_explain(FILE *out, const struct history_op *all, size_t n_all);
 
 /* A read that may return an old value. */
 struct history_read {

@@ -68,6 +68,8 @@ static uint64_t revision_without(struct node *node, const char *key)
         poll(NULL, 0, 1);
     }
     tiers_reader_close(reader);
+    assert_int_equal(read_index(node),
+                     0); /* Readers see a change before its entry is applied whole */
     tiers_position_applied(node->tiers, &position);
     return position.revision;
 }
