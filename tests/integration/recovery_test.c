@@ -37,7 +37,7 @@ static void a_node_splits_off_once_and_never_while_another_member_answers(void *
     cluster_expect_agreement(cluster);
     json_t *lost = cluster_id_other_than(cluster, 1, NULL);
     cluster_node_flag(cluster, 1, "--force-new-cluster");
-    cluster_node_kill(cluster, 1);
+    cluster_node_stop(cluster, 1); /* So that its state has all members */
     cluster_node_start(cluster, 1);
     assert_int_equal(cluster_node_wait_exit(cluster, 1, WAIT_MS_MAX), 1);
     assert_true(cluster_logged(cluster, 1, "still answers at") > 0);
