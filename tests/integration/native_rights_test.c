@@ -119,7 +119,7 @@ static const struct rights_probe routes[] = {
     {.path = "/members", MONITOR},
     {.path = "/tiers", MONITOR},
     {.path = "/tiers/curve", MONITOR},
-    {.path = "/tiers/cost?quantile=x", MONITOR, .status = 400},
+    {.path = "/tiers/cost?quantile=7", MONITOR, .status = 400},
     {ASK("POST", "/join"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},
     {ASK("POST", "/observers"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},
     {ASK("POST", "/members/nobody/promote"), ADMIN, .status = 404},

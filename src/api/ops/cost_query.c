@@ -70,5 +70,10 @@ bool cost_query_parse(const char *text, size_t n, struct tiers_cost_input *input
         }
         text = stop + 1;
     }
+    if (input->latencies.memory > input->latencies.ssd ||
+        input->latencies.ssd > input->latencies.hdd || input->quantile >= 1) {
+        *ret_error = "latencies must rise from memory to SSD to HDD, and quantile be below 1";
+        return false;
+    }
     return true;
 }

@@ -226,8 +226,7 @@ void tiers_cost_endpoint(h2o_req_t *req, struct loop *loop)
     }
     if (tiers_cost(&input, &cost) != 0 ||
         tiers_cost_of(&input, measured.hot_bytes, measured.warm_bytes, &now) != 0) {
-        respond_error(req, loop, 400, "bad_query",
-                      "latencies must rise from memory to SSD to HDD, and quantile be below 1",
+        respond_error(req, loop, 400, "bad_query", "a price or a latency is out of range",
                       OUTCOME_NONE);
         return;
     }
