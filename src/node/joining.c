@@ -50,7 +50,9 @@ bool joining_member_runs(struct joining *joining, const char *http_address,
 {
     struct neighbour neighbour;
     const enum asker_result result =
-        neighbour_ask(&joining->asker, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour);
+        http_address != NULL
+            ? neighbour_ask(&joining->asker, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour)
+            : ASKER_SILENCE;
     /* A node that refuses the question may be of this cluster, which must not be formed twice. */
     if (result == ASKER_BARRED) {
         return cluster_id != UINT64_MAX;

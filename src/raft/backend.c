@@ -330,6 +330,18 @@ bool backend_is_new(const struct backend *backend)
     return backend->last == 0 && backend->vote == 0 && backend->term <= 1;
 }
 
+int backend_configuration(const struct backend *backend,
+                          struct raft_configuration *ret_configuration)
+{
+    const struct backend_loaded *loaded = &backend->loaded;
+    for (size_t i = loaded->n; i > 0; i--) {
+        if (loaded->entries[i - 1].type == RAFT_CHANGE) {
+            return raft_configuration_decode(&loaded->entries[i - 1].buf, ret_configuration);
+        }
+    }
+    return driver_configuration_copy(&loaded->origin.configuration, ret_configuration);
+}
+
 static void stored(struct raft_io_append *request, int status)
 {
     *(int *)request->data = status;

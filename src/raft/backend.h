@@ -53,6 +53,10 @@ void backend_settle(struct backend *backend);
 /* Appends a configuration, durably. To be called before the driver loads the log. 0, or a RAFT_
  * code. */
 int backend_configure(struct backend *backend, const struct raft_configuration *configuration);
+/* The newest configuration in the log, committed or not. To be called before the driver loads the
+ * log. 0, and the caller closes it; or a RAFT_ code. */
+int backend_configuration(const struct backend *backend,
+                          struct raft_configuration *ret_configuration);
 /* Whether this node has neither entries nor voted, so that it may found a cluster. */
 bool backend_is_new(const struct backend *backend);
 /* Makes the log begin after this place, durably, and without entries. Not after io.load. 0, or a

@@ -199,7 +199,8 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
         return -1;
     }
     replica->stage = REPLICA_STAGE_BACKEND;
-    if (log_continue_state(replica, error_text, error_text_size) != 0) {
+    if (log_continue_state(replica, error_text, error_text_size) != 0 ||
+        (!replica->has_wrong_data && recovery_open(replica, error_text, error_text_size) != 0)) {
         return -1;
     }
     int rv = is_restored(replica) && backend_is_new(&replica->backend)
@@ -253,7 +254,6 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
     if (own_member_check_copy(replica, error_text, error_text_size) != 0 ||
         restored_identity_open(replica, error_text, error_text_size) != 0 ||
         former_log_open(replica, position.index, error_text, error_text_size) != 0 ||
-        (!replica->has_wrong_data && recovery_open(replica, error_text, error_text_size) != 0) ||
         driver_open(replica, position.index, error_text, error_text_size) != 0) {
         return -1;
     }

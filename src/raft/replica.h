@@ -405,9 +405,9 @@ struct replica_options {
      * founds a new cluster with it. 0: it comes from none */
     uint64_t restored_cluster_id;
     /* Whether a node at that client address has this incarnation or belongs to this cluster.
-     * UINT64_MAX as cluster_id: matches no cluster. If none answers, whether one that starts or hangs
-     * listens at raft_address, unless that is NULL. replica_start calls this function; it may block
-     * briefly. NULL: nobody is asked. */
+     * UINT64_MAX as cluster_id: matches no cluster. If none answers, whether one that starts or
+     * hangs listens at raft_address. Either address may be NULL. replica_start calls this function;
+     * it may block briefly. NULL: nobody is asked. */
     bool (*member_runs)(void *context, const char *http_address, const char *raft_address,
                         uint64_t incarnation, uint64_t cluster_id);
     uint32_t election_timeout_ms;

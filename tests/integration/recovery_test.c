@@ -37,7 +37,7 @@ static void a_node_splits_off_once_and_never_while_another_member_answers(void *
     cluster_expect_agreement(cluster);
     json_t *lost = cluster_id_other_than(cluster, 1, NULL);
     cluster_node_flag(cluster, 1, "--force-new-cluster");
-    cluster_node_stop(cluster, 1); /* So that its state has all members */
+    cluster_node_kill(cluster, 1);
     cluster_node_start(cluster, 1);
     assert_int_equal(cluster_node_wait_exit(cluster, 1, WAIT_MS_MAX), 1);
     assert_true(cluster_logged(cluster, 1, "still answers at") > 0);
@@ -59,6 +59,20 @@ static void a_node_splits_off_once_and_never_while_another_member_answers(void *
     json_decref(lost);
     json_decref(recovered);
     json_decref(restarted);
+    cluster_stop(cluster);
+}
+
+static void a_member_that_only_the_log_names_is_asked_too(void **state)
+{
+    const char *const unflushed[] = {flags[0], flags[1], "--flush-interval=60s", NULL};
+    struct cluster *cluster = cluster_start(3, unflushed);
+    cluster_expect_agreement(cluster);
+    cluster_node_kill(cluster, 1);
+    cluster_node_kill(cluster, 0);
+    cluster_node_flag(cluster, 1, "--force-new-cluster");
+    cluster_node_start(cluster, 1);
+    assert_int_equal(cluster_node_wait_exit(cluster, 1, WAIT_MS_MAX), 1);
+    assert_true(cluster_logged(cluster, 1, "still answers at") > 0);
     cluster_stop(cluster);
 }
 
@@ -114,6 +128,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_node_splits_off_once_and_never_while_another_member_answers,
                                   cluster_teardown),
+        cmocka_unit_test_teardown(a_member_that_only_the_log_names_is_asked_too, cluster_teardown),
         cmocka_unit_test_teardown(who_knows_a_revision_that_is_lost_learns_it, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

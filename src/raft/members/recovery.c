@@ -41,24 +41,52 @@ static bool is_done(const struct replica *replica)
             state_cluster_id_before(replica->state) != 0);
 }
 
-/* The first other member that still runs; NULL: none. Several may be starting with the setting at once. Each
- * listens for peers before it asks, so that at most one finds nobody. */
-static const struct command_member *running_member(const struct replica *replica)
+/* Whether another member still runs; ret_text then names it. Several may be starting with the
+ * setting at once. Each listens for peers before it asks, so that at most one finds nobody. */
+static bool member_runs(const struct replica *replica, const struct command_member *member,
+                        char *ret_text, size_t size)
 {
     const struct replica_options *options = &replica->options;
+    const bool is_own = strcmp(member->raft_address, options->raft_address) == 0;
+    const bool has_row = member->name[0] != '\0';
+    if (member->raft_id == replica->identity.raft_id || options->member_runs == NULL ||
+        !options->member_runs(options->context, has_row ? member->http_address : NULL,
+                              is_own ? NULL : member->raft_address, member->incarnation,
+                              replica->identity.cluster_id)) {
+        return false;
+    }
+    if (has_row) {
+        snprintf(ret_text, size, "the member %s still answers at %s or %s", member->name,
+                 member->http_address, member->raft_address);
+    } else {
+        snprintf(ret_text, size, "a member still answers at %s", member->raft_address);
+    }
+    return true;
+}
+
+/* Asks the members of the state, and those of the log: after a crash the state may lack the ones
+ * that joined last. */
+static bool any_member_runs(const struct replica *replica, char *ret_text, size_t size)
+{
+    struct raft_configuration configuration;
     size_t n;
     const struct command_member *members = state_members(replica->state, &n);
+    bool runs = false;
     wire_queue(replica->wire);
-    for (size_t i = 0; i < n && options->member_runs != NULL; i++) {
-        const bool is_own = strcmp(members[i].raft_address, options->raft_address) == 0;
-        if (members[i].raft_id != replica->identity.raft_id &&
-            options->member_runs(options->context, members[i].http_address,
-                                 is_own ? NULL : members[i].raft_address, members[i].incarnation,
-                                 replica->identity.cluster_id)) {
-            return &members[i];
-        }
+    for (size_t i = 0; i < n && !runs; i++) {
+        runs = member_runs(replica, &members[i], ret_text, size);
     }
-    return NULL;
+    if (runs || backend_configuration(&replica->backend, &configuration) != 0) {
+        return runs;
+    }
+    for (unsigned i = 0; i < configuration.n && !runs; i++) {
+        struct command_member logged = {.raft_id = configuration.servers[i].id};
+        snprintf(logged.raft_address, sizeof(logged.raft_address), "%s",
+                 configuration.servers[i].address);
+        runs = member_runs(replica, &logged, ret_text, size);
+    }
+    raft_configuration_close(&configuration);
+    return runs;
 }
 
 int recovery_open(struct replica *replica, char *error_text, size_t error_text_size)
@@ -88,14 +116,13 @@ int recovery_open(struct replica *replica, char *error_text, size_t error_text_s
             LOG_TEXT("remedy", "remove the setting; it works again after one start without it"));
         return 0;
     }
-    const struct command_member *member = running_member(replica);
-    if (member != NULL) {
-        snprintf(
-            error_text, error_text_size,
-            "force_new_cluster: the member %s still answers at %s or %s, and two clusters would "
-            "take writes. Start this node without the setting; or, if the majority is lost "
-            "for good, stop every other member first",
-            member->name, member->http_address, member->raft_address);
+    char who[768];
+    if (any_member_runs(replica, who, sizeof(who))) {
+        snprintf(error_text, error_text_size,
+                 "force_new_cluster: %s, and two clusters would take writes. Start this node "
+                 "without the setting; or, if the majority is lost for good, stop every other "
+                 "member first",
+                 who);
         return -1;
     }
     if (recovery_store(replica, own->cluster_id, IDENTITY_RECOVERY_BEGUN, error_text,

@@ -14,8 +14,8 @@ struct recovery {
 };
 
 /* Decide at the start whether this node forms a new cluster, from the setting and the identity.
- * recovery_open runs before the log is opened, recovery_resume after it. 0, or -1: error_text says
- * why. */
+ * recovery_open runs before the driver loads the log, recovery_resume after it. 0, or -1:
+ * error_text says why. */
 int recovery_open(struct replica *replica, char *error_text, size_t error_text_size);
 int recovery_resume(struct replica *replica, char *error_text, size_t error_text_size);
 /* Raft loop. For a leader, if a recovery is due: proposes the id of the new cluster. */
