@@ -24,13 +24,15 @@ tierkv_module(security tierkv_base tierkv_grants tierkv_naming tierkv_command Pk
 tierkv_module(access_trace tierkv_base PkgConfig::TIERKV_OPENSSL)
 tierkv_module(state tierkv_grants tierkv_naming tierkv_command tierkv_tiers)
 tierkv_module(history tierkv_base tierkv_log tierkv_state tierkv_command PkgConfig::TIERKV_XXHASH)
-tierkv_module(raft tierkv_access_trace tierkv_base tierkv_security tierkv_log tierkv_history tierkv_state tierkv_command tierkv_tiers PkgConfig::TIERKV_XXHASH
-              PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV PkgConfig::TIERKV_JANSSON)
+tierkv_module(peer tierkv_base tierkv_security PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV)
+tierkv_module(raft tierkv_peer tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT)
+tierkv_module(replica tierkv_raft tierkv_peer tierkv_access_trace tierkv_history tierkv_state PkgConfig::TIERKV_JANSSON)
+target_link_libraries(tierkv_raft PUBLIC tierkv_replica)
 tierkv_module(backup PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 tierkv_module(watch tierkv_base tierkv_tiers)
 tierkv_module(dns tierkv_base resolv)
-tierkv_module(storage tierkv_backup tierkv_base tierkv_raft tierkv_state tierkv_command tierkv_tiers)
-tierkv_module(http tierkv_base tierkv_raft tierkv_watch tierkv_tiers PkgConfig::TIERKV_H2O
+tierkv_module(storage tierkv_backup tierkv_base tierkv_replica tierkv_state tierkv_command tierkv_tiers)
+tierkv_module(http tierkv_base tierkv_replica tierkv_watch tierkv_tiers PkgConfig::TIERKV_H2O
               PkgConfig::TIERKV_OPENSSL ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.
 set_source_files_properties(
@@ -44,7 +46,7 @@ if(TIERKV_SANITIZE)
     target_precompile_headers(tierkv_${module} PRIVATE <h2o.h> <jansson.h>)
   endforeach()
 endif()
-tierkv_module(node tierkv_dns tierkv_storage tierkv_backup tierkv_base tierkv_raft tierkv_client PkgConfig::TIERKV_JANSSON)
+tierkv_module(node tierkv_dns tierkv_storage tierkv_backup tierkv_base tierkv_replica tierkv_client PkgConfig::TIERKV_JANSSON)
 
 set(allocator)
 if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
@@ -52,7 +54,7 @@ if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
 endif()
 
 add_executable(tierkvd main.c)
-target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tierkv_http tierkv_raft tierkv_state tierkv_command
+target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tierkv_http tierkv_replica tierkv_state tierkv_command
                       tierkv_tiers tierkv_base ${allocator})
 
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.c)

@@ -27,7 +27,7 @@
 #include "node/protection.h"
 #include "node/restore.h"
 #include "node/tracing.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 #include "storage/backups.h"
 #include "storage/storage.h"
 #include "tiers/tiers.h"

@@ -50,17 +50,19 @@ set(libs_security tierkv_security)
 set(libs_access_trace tierkv_access_trace tierkv_tiers)
 set(libs_log tierkv_log)
 set(libs_history tierkv_history)
-set(libs_raft tierkv_raft)
+set(libs_replica tierkv_replica)
+set(libs_raft ${libs_replica})
+set(libs_peer ${libs_replica})
 set(libs_watch tierkv_watch tierkv_tiers)
 set(libs_dns tierkv_dns)
 # A fake stands in for the replica: its symbols are found before the library's.
-set(libs_http tierkv_api tierkv_http tierkv_raft)
+set(libs_http tierkv_api tierkv_http tierkv_replica)
 set(libs_api ${libs_http})
 # Its tests talk to small servers on libh2o.
 set(libs_client tierkv_client PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
 set(libs_bench benchlib PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 # State transfer's end is seen with the engine.
-set(libs_node tierkv_node tierkv_raft ${libs_tiers})
+set(libs_node tierkv_node tierkv_replica ${libs_tiers})
 set(libs_base tierkv_base)
 set(libs_backup tierkv_backup)
 set(libs_storage tierkv_storage)
@@ -95,7 +97,7 @@ if(traces_folder)
 endif()
 
 # Modules whose code several threads run.
-set(concurrent_modules access_trace api base dns http log naming raft security tiers)
+set(concurrent_modules access_trace api base dns http log naming peer raft replica security tiers)
 # Tests among theirs that run one thread, at length.
 set(single_threaded_tests http_json_text_test log_log_test tiers_cold_scan_test tiers_hot_table_test
                           tiers_mover_copies_test tiers_mover_gather_test tiers_mover_mover_test
@@ -252,7 +254,7 @@ endif()
 file(GLOB sim_sources CONFIGURE_DEPENDS sim/sim_*.c)
 list(FILTER sim_sources EXCLUDE REGEX "sim_(main|test)\\.c$")
 add_library(simulation_of_nodes OBJECT ${sim_sources} lib/log_disk/log_disk.c)
-target_link_libraries(simulation_of_nodes PUBLIC testlib faultlib tierkv_node tierkv_watch tierkv_raft tierkv_state
+target_link_libraries(simulation_of_nodes PUBLIC testlib faultlib tierkv_node tierkv_watch tierkv_replica tierkv_state
                       tierkv_command ${libs_tiers} tierkv_base)
 target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=driver_init,--wrap=driver_read,--wrap=driver_submit
@@ -324,7 +326,7 @@ if(TIERKV_FUZZ)
     add_executable(${name} ${source})
     target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-    target_link_libraries(${name} PRIVATE tierkv_api tierkv_http tierkv_dns tierkv_raft tierkv_state tierkv_command tierkv_tiers
+    target_link_libraries(${name} PRIVATE tierkv_api tierkv_http tierkv_dns tierkv_replica tierkv_state tierkv_command tierkv_tiers
                           tierkv_base)
     add_dependencies(fuzzers ${name})
   endforeach()

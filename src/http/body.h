@@ -3,7 +3,7 @@
 #define TIERKV_HTTP_BODY_H
 
 #include "http/body_object.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -14,7 +14,7 @@
 #include "http/answer_fields.h"
 #include "http/guard.h"
 #include "http/server.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 #include "tiers/tiers.h"
 
 #include <pthread.h>

@@ -11,7 +11,7 @@
  *   DIR/cold/               unless cold_dir is given
  *   DIR/state/CURRENT       names the live state N: "tierkv-state 2\nN\nN\n"
  *   DIR/state/N/warm/       warm tier
- *   DIR/state/N/manifest    of a copied state (src/raft/transfer/manifest.h)
+ *   DIR/state/N/manifest    of a copied state (src/replica/transfer/manifest.h)
  *   COLD_DIR/N/             cold tier
  *   COLD_DIR/history/       earlier versions of keys (src/history)
  *   COLD_DIR/lock           held like DIR/lock

@@ -5,7 +5,7 @@
 #include "dns/names.h"
 #include "grants/grants.h"
 #include "naming/catalog.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 #include <stddef.h>
 

@@ -5,7 +5,7 @@
 
 #include "base/config.h"
 #include "node/asker.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 #include <stdbool.h>
 

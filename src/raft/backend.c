@@ -3,7 +3,7 @@
 #include "raft/backend.h"
 
 #include "raft/driver/driver.h"
-#include "raft/truncate.h"
+#include "replica/truncate.h"
 #include "state/state.h"
 
 #include <assert.h>

@@ -2,7 +2,7 @@
  *
  * A key that outlives the session that held it is free at once, but its record still names the session.
  * Applying reads no value, so it cannot write the key anew. The key becomes an *orphan*, and the leader writes
- * it (raft/releases.h). Any write of the key ends that.
+ * it (replica/releases.h). Any write of the key ends that.
  *
  * Nobody acquires a key during its *lock delay*, whether the key stays or not. The delay is measured by the times
  * in the commands. The rows, as in store.h:

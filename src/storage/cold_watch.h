@@ -2,7 +2,7 @@
 #ifndef TIERKV_STORAGE_COLD_WATCH_H
 #define TIERKV_STORAGE_COLD_WATCH_H
 
-#include "raft/replica.h"
+#include "replica/replica.h"
 #include "tiers/tiers.h"
 
 struct cold_watch;

@@ -4,7 +4,7 @@
 #define TIERKV_STORAGE_STORAGE_H
 
 #include "base/config.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 #include "tiers/tiers.h"
 
 #include <pthread.h>

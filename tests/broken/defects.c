@@ -2,7 +2,7 @@
  * histories find them. The linker puts these functions in the place of the driver's; BROKEN in the
  * environment says which defect it has. Nothing of this is in tierkvd. */
 #include "command/codec.h"
-#include "raft/replica_private.h"
+#include "replica/replica_private.h"
 #include "state/requests.h"
 
 #include <stdlib.h>

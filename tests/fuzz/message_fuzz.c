@@ -1,6 +1,6 @@
 /* Any bytes from a peer either are refused or decode to messages. These encode to bytes that decode
  * to the same again. The first byte chooses the size of the pieces in which the bytes arrive. */
-#include "raft/peers/messages.h"
+#include "peer/messages.h"
 
 #include <assert.h>
 #include <stdint.h>

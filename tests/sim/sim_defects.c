@@ -1,7 +1,7 @@
 /* Plants defects into the tested code, of the kinds that the simulation has to find. The linker
  * uses these functions instead of the real ones. */
 #include "command/codec.h"
-#include "raft/replica_private.h"
+#include "replica/replica_private.h"
 #include "sim/sim_client.h"
 #include "sim/sim_release.h"
 #include "state/requests.h"

@@ -1,10 +1,10 @@
 /* See sim_network.h. */
 #include "sim/sim_network.h"
 
-#include "raft/forward/mail.h"
+#include "replica/forward/mail.h"
 
 #include "raft/driver/driver.h"
-#include "raft/peers/messages.h"
+#include "peer/messages.h"
 #include "sim/sim_counts.h"
 
 #include <assert.h>

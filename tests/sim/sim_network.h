@@ -1,4 +1,4 @@
-/* The network between simulated nodes: what raft/peers/wire.h does.
+/* The network between simulated nodes: what peer/wire.h does.
  *
  * Messages take a random time, so that they overtake each other. Some are lost, and some arrive
  * twice. None arrives over a cut link. Each message carries the preamble that its sender would use
@@ -8,7 +8,7 @@
 #define TIERKV_TESTS_SIM_NETWORK_H
 
 #include "lib/random.h"
-#include "raft/peers/wire.h"
+#include "peer/wire.h"
 
 #include <raft.h>
 #include <stdbool.h>

@@ -4,7 +4,7 @@
 #include "engine.h"
 #include "lib/faults/libc_faults.h"
 #include "mover/mover.h"
-#include "raft/peers/identity.h"
+#include "peer/identity.h"
 #include "sim/sim_client.h"
 #include "sim/sim_counts.h"
 #include "sim/sim_fiber.h"

@@ -11,7 +11,7 @@
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "node/datadir.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_loop.h"
 #include "sim/sim_network.h"

@@ -1,7 +1,7 @@
 /* See sim_stream.h. */
 #include "sim/sim_stream.h"
 
-#include "raft/transfer/transfer.h"
+#include "replica/transfer/transfer.h"
 #include "sim/sim_fiber.h"
 #include "sim/sim_node.h"
 #include "sim/sim_world.h"
@@ -191,7 +191,7 @@ void sim_streams_refuse(struct sim_node *node)
     }
 }
 
-/* ---- raft/transfer/transfer.h: used by both sides ---- */
+/* ---- replica/transfer/transfer.h: used by both sides ---- */
 
 void transfer_socket_configure(int fd)
 {

@@ -1,7 +1,7 @@
 /* Answers system calls of a node's code: clocks, random numbers, free space, threads. While no
  * node's code runs, the real system answers. */
 #include "base/log.h"
-#include "raft/replica_private.h"
+#include "replica/replica_private.h"
 #include "sim/sim_fiber.h"
 #include "sim/sim_node.h"
 #include "sim/sim_world.h"

@@ -1,6 +1,6 @@
 /* Replaces the wire of src/raft, by defining functions with its names. These use the simulated
  * network. */
-#include "raft/peers/wire.h"
+#include "peer/wire.h"
 #include "sim/sim_node.h"
 #include "sim/sim_stream.h"
 #include "sim/sim_world.h"

@@ -4,7 +4,7 @@
 
 #include "api/consul/duration.h"
 #include "http/json_tree.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 #include <jansson.h>
 #include <stdio.h>

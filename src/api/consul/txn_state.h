@@ -5,7 +5,7 @@
 
 #include "api/consul/txn_ops.h"
 #include "http/text.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 /* Stands for the revision that the transaction will get. */
 #define TXN_REVISION UINT64_MAX

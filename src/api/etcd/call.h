@@ -8,7 +8,7 @@
 #include "api/etcd/shift.h"
 #include "api/etcd/txn.h"
 #include "http/lease_rule.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 struct caller;
 struct loop;

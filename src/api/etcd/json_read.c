@@ -3,7 +3,7 @@
 
 #include "http/base64.h"
 #include "http/json_tree.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 #include <ctype.h>
 #include <errno.h>

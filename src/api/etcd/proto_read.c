@@ -1,7 +1,7 @@
 /* See proto_read.h. */
 #include "api/etcd/proto_read.h"
 
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 #include <string.h>
 

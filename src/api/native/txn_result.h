@@ -4,7 +4,7 @@
 
 #include "api/native/row.h"
 #include "api/native/txn_body.h"
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 struct txn_result {
     const struct txn_items *items; /* Of the branch that ran */

@@ -5,7 +5,7 @@
  * Raft loop. Only the step that follows can fail: driver_fail. */
 #include "raft/driver/driver.h"
 
-#include "raft/peers/messages.h"
+#include "peer/messages.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "raft/driver/driver.h"
 
 #include "base/log.h"
-#include "raft/peers/messages.h"
+#include "peer/messages.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "fake_replica.h"
 
 #include "command/member.h"
-#include "raft/operation.h"
+#include "replica/operation.h"
 #include "state/state.h"
 
 #include <assert.h>

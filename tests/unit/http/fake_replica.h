@@ -5,7 +5,7 @@
 #ifndef TIERKV_TESTS_FAKE_REPLICA_H
 #define TIERKV_TESTS_FAKE_REPLICA_H
 
-#include "raft/replica.h"
+#include "replica/replica.h"
 
 /* The leader of term 7 at first, with one member. The tiers are borrowed. */
 struct replica *fake_replica_new(struct tiers *tiers);

@@ -1,8 +1,8 @@
 /* A leader whose Raft thread hangs, as in a write to a frozen disk: from when on it is not believed
  * any more, and when it is again. */
-#include "unit/raft/nodes_fixture.h"
+#include "unit/replica/nodes_fixture.h"
 
-#include "raft/replica_private.h"
+#include "replica/replica_private.h"
 
 #include <signal.h>
 

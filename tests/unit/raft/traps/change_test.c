@@ -2,7 +2,7 @@
  * and with snapshots. Each test fails if the driver's guard against that trap is removed. */
 #include "unit/raft/simulation.h"
 
-#include "raft/replica_private.h"
+#include "replica/replica_private.h"
 
 static unsigned changes_sent;
 

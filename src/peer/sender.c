@@ -1,0 +1,461 @@
+/* See sender.h. */
+#include "peer/sender.h"
+
+#include "peer/messages.h"
+#include "peer/stream.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The time between the beginnings of two attempts. */
+#define PAUSE_MS 100
+/* How long a message waits for a connection. */
+#define WAIT_MS_MAX 1000
+/* How many addresses of a peer's name attempts begin with in turn. */
+#define ADDRESSES_MAX 16
+/* With TLS, a longer message takes several writes. A piece also waits while libuv has this much. */
+#define PIECE_BYTES_MAX (1u << 20)
+
+/* One message. Without TLS it is one write: after it was given up, it remains until libuv has done with it. */
+struct sending {
+    uv_write_t write;
+    struct sender *sender; /* NULL: given up */
+    struct sending *next;
+    wire_done done;
+    void *owner;
+    uint64_t since_ms;
+    bool written; /* libuv has it, and returns it */
+    size_t n_buffers;
+    size_t n_encrypted; /* Buffers that are encrypted to their end */
+    uv_buf_t buffers[]; /* The bytes of the first one come after the buffers */
+};
+
+/* One write of encrypted bytes. It remains until libuv has done with it. */
+struct piece {
+    uv_write_t write;
+    uv_buf_t bytes;
+    bool ends_message;
+};
+
+struct sender {
+    struct senders *senders;
+    struct sender *next;
+    uv_loop_t *loop;
+    raft_id peer;
+    char *address;
+    bool names_no_incarnation; /* The last preamble did not */
+    struct call *call;         /* The attempt that is under way */
+    uv_tcp_t *stream;          /* NULL: not connected */
+    struct channel *channel;   /* NULL: not connected by TLS */
+    char unexpected[8];        /* What the peer sends: nothing */
+    uv_timer_t pause;
+    uint64_t attempted_ms; /* When the last attempt began; 0: never */
+    unsigned n_passed;     /* How often an attempt has given up one of the name's addresses */
+    /* In order. Without a connection all wait; with a plain one, libuv has them all. */
+    struct sending *first;
+    struct sending **end;
+    struct sending *unencrypted; /* With TLS: the first one that libuv does not have whole */
+    size_t pieces_bytes;         /* Of the connection's pieces that libuv has */
+};
+
+/* ---- The queue ---- */
+
+/* The caller fills *ret_head, which is the first buffer. NULL: out of memory. */
+static struct sending *sending_new(struct sender *sender, size_t n_buffers, size_t head_bytes,
+                                   unsigned char **ret_head)
+{
+    size_t bytes = sizeof(struct sending) + n_buffers * sizeof(uv_buf_t);
+    struct sending *sending = malloc(bytes + head_bytes);
+    if (sending == NULL) {
+        return NULL;
+    }
+    *sending = (struct sending){.sender = sender, .since_ms = uv_now(sender->loop), .n_buffers = 1};
+    sending->write.data = sending;
+    *ret_head = (unsigned char *)sending + bytes;
+    sending->buffers[0] = uv_buf_init((char *)*ret_head, (unsigned)head_bytes);
+    return sending;
+}
+
+/* Payloads that follow each other in memory become one buffer. */
+static void payload_add(struct sending *sending, struct raft_buffer payload)
+{
+    if (payload.len == 0) {
+        return;
+    }
+    uv_buf_t *last = &sending->buffers[sending->n_buffers - 1];
+    if (sending->n_buffers > 1 && last->base + last->len == payload.base) {
+        last->len += payload.len;
+        return;
+    }
+    sending->buffers[sending->n_buffers++] = (uv_buf_t){.base = payload.base, .len = payload.len};
+}
+
+static struct sending *pop(struct sender *sender)
+{
+    struct sending *sending = sender->first;
+    sender->first = sending->next;
+    if (sender->first == NULL) {
+        sender->end = &sender->first;
+    }
+    return sending;
+}
+
+static void first_give_up(struct sender *sender)
+{
+    struct sending *sending = pop(sender);
+    sending->sender = NULL;
+    if (sending->done != NULL) {
+        sending->done(sending->owner);
+    }
+    if (!sending->written) {
+        free(sending);
+    }
+}
+
+/* ---- The connection ---- */
+
+static void disconnect(struct sender *sender)
+{
+    if (sender->stream != NULL) {
+        stream_close(sender->stream);
+        sender->stream = NULL;
+    }
+    channel_free(sender->channel);
+    sender->channel = NULL;
+    sender->unencrypted = NULL;
+    sender->pieces_bytes = 0;
+    while (sender->first != NULL) {
+        first_give_up(sender);
+    }
+}
+
+static void on_written(uv_write_t *write, int status)
+{
+    struct sending *sending = write->data;
+    struct sender *sender = sending->sender;
+    if (sender != NULL) {
+        assert(sending == sender->first);
+        sending->written = false;
+        first_give_up(sender);
+        if (status != 0) {
+            disconnect(sender);
+        }
+        return;
+    }
+    free(sending);
+}
+
+static int write_begin(struct sender *sender, struct sending *sending)
+{
+    int error = uv_write(&sending->write, (uv_stream_t *)sender->stream, sending->buffers,
+                         (unsigned)sending->n_buffers, on_written);
+    sending->written = error == 0;
+    return error;
+}
+
+/* Encrypts the next part of the message. NULL: out of memory. */
+static struct piece *piece_new(struct channel *channel, struct sending *sending)
+{
+    size_t left = 0;
+    for (size_t i = sending->n_encrypted; i < sending->n_buffers && left < PIECE_BYTES_MAX; i++) {
+        left += sending->buffers[i].len;
+    }
+    left = left < PIECE_BYTES_MAX ? left : PIECE_BYTES_MAX;
+    int error = channel_reserve(channel, left);
+    while (left > 0 && error == 0) {
+        uv_buf_t *buffer = &sending->buffers[sending->n_encrypted];
+        const size_t n = buffer->len < left ? buffer->len : left;
+        error = channel_write(channel, buffer->base, n);
+        buffer->base += n;
+        buffer->len -= n;
+        left -= n;
+        sending->n_encrypted += buffer->len == 0;
+    }
+    struct piece *piece = error == 0 && channel_flush(channel) == 0 ? malloc(sizeof(*piece)) : NULL;
+    if (piece != NULL) {
+        piece->write.data = piece;
+        piece->bytes.base = channel_take(channel, &piece->bytes.len);
+        piece->ends_message = sending->n_encrypted == sending->n_buffers;
+    }
+    return piece;
+}
+
+static void piece_free(struct piece *piece)
+{
+    free(piece->bytes.base);
+    free(piece);
+}
+
+static void on_piece_written(uv_write_t *write, int status);
+
+/* Encrypts and writes as long as the socket takes all. After a failure the connection cannot go on. Its end
+ * then comes through on_read, because no message may be given up within senders_send. */
+static void pieces_write(struct sender *sender)
+{
+    uv_stream_t *stream = (uv_stream_t *)sender->stream;
+    while (sender->unencrypted != NULL && sender->pieces_bytes < PIECE_BYTES_MAX &&
+           uv_stream_get_write_queue_size(stream) == 0) {
+        struct piece *piece = piece_new(sender->channel, sender->unencrypted);
+        if (piece == NULL ||
+            uv_write(&piece->write, stream, &piece->bytes, 1, on_piece_written) != 0) {
+            if (piece != NULL) {
+                piece_free(piece);
+            }
+            stream_break(sender->stream);
+            return;
+        }
+        sender->pieces_bytes += piece->bytes.len;
+        if (piece->ends_message) {
+            sender->unencrypted = sender->unencrypted->next;
+        }
+    }
+}
+
+static void on_piece_written(uv_write_t *write, int status)
+{
+    struct piece *piece = write->data;
+    /* The sender of a closed stream may be gone. */
+    struct sender *sender =
+        uv_is_closing((uv_handle_t *)write->handle) ? NULL : write->handle->data;
+    const bool ends_message = piece->ends_message;
+    const size_t bytes = piece->bytes.len;
+    piece_free(piece);
+    if (sender == NULL) {
+        return;
+    }
+    if (status != 0) {
+        disconnect(sender);
+        return;
+    }
+    sender->pieces_bytes -= bytes;
+    if (ends_message) {
+        first_give_up(sender);
+    }
+    pieces_write(sender);
+}
+
+static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+{
+    struct sender *sender = handle->data;
+    (void)suggested;
+    *buffer = uv_buf_init(sender->unexpected, sizeof(sender->unexpected));
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
+{
+    (void)buffer;
+    if (n != 0) {
+        disconnect(stream->data);
+    }
+}
+
+/* Writes the preamble, and then the messages that wait. */
+static int plain_begin(struct sender *sender)
+{
+    unsigned char *head;
+    struct sending *sending = sending_new(sender, 1, PREAMBLE_BYTES, &head);
+    if (sending == NULL) {
+        return UV_ENOMEM;
+    }
+    struct preamble preamble = {.kind = PREAMBLE_RAFT, .destination = sender->peer};
+    sender->senders->calls.introduce(sender->senders->calls.context, sender->peer, &preamble);
+    preamble_encode(&preamble, head);
+    sending->next = sender->first;
+    if (sender->first == NULL) {
+        sender->end = &sending->next;
+    }
+    sender->first = sending;
+    int error = 0;
+    for (; sending != NULL && error == 0; sending = sending->next) {
+        error = write_begin(sender, sending);
+    }
+    return error;
+}
+
+static int connection_begin(struct sender *sender)
+{
+    sender->stream->data = sender;
+    int error = uv_read_start((uv_stream_t *)sender->stream, on_room, on_read);
+    if (error != 0) {
+        return error;
+    }
+    if (sender->channel == NULL) {
+        return plain_begin(sender);
+    }
+    sender->unencrypted = sender->first;
+    pieces_write(sender);
+    return 0;
+}
+
+static void attempt(struct sender *sender);
+
+static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other)
+{
+    struct sender *sender = owner;
+    sender->call = NULL;
+    sender->stream = stream;
+    sender->channel = channel;
+    if (stream != NULL) {
+        if (connection_begin(sender) != 0) {
+            disconnect(sender);
+        }
+        return;
+    }
+    sender->n_passed += try_other;
+    while (sender->first != NULL && sender->first->since_ms + WAIT_MS_MAX <= uv_now(sender->loop)) {
+        first_give_up(sender);
+    }
+    if (sender->first != NULL) {
+        attempt(sender);
+    }
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    attempt(timer->data);
+}
+
+/* Connects now, or when the pause is over. Does nothing if there is a connection or an attempt:
+ * libuv stops all timers that are due before it calls the first one. So a message may be sent after
+ * the pause has ended, and before on_pause_over. */
+static void attempt(struct sender *sender)
+{
+    if (sender->stream != NULL || sender->call != NULL) {
+        return;
+    }
+    uint64_t now = uv_now(sender->loop);
+    uint64_t next_ms = sender->attempted_ms + PAUSE_MS;
+    if (now < next_ms && sender->attempted_ms != 0) {
+        uv_timer_start(&sender->pause, on_pause_over, next_ms - now, 0);
+        return;
+    }
+    sender->attempted_ms = now;
+    sender->call = call_begin(&sender->senders->calls, sender->peer, sender->address,
+                              sender->n_passed % ADDRESSES_MAX, on_attempted, sender);
+    if (sender->call == NULL) {
+        on_attempted(sender, NULL, NULL, false);
+    }
+}
+
+/* ---- Senders ---- */
+
+/* NULL: out of memory. */
+static struct sender *sender_new(struct senders *senders, raft_id peer, const char *address)
+{
+    struct sender *sender = calloc(1, sizeof(*sender));
+    if (sender == NULL || (sender->address = strdup(address)) == NULL) {
+        free(sender);
+        return NULL;
+    }
+    sender->senders = senders;
+    sender->next = senders->first;
+    senders->first = sender;
+    sender->loop = senders->calls.loop;
+    sender->peer = peer;
+    sender->end = &sender->first;
+    uv_timer_init(sender->loop, &sender->pause);
+    sender->pause.data = sender;
+    return sender;
+}
+
+static void on_pause_closed(uv_handle_t *handle)
+{
+    struct sender *sender = handle->data;
+    free(sender->address);
+    free(sender);
+}
+
+/* Gives up all messages, and takes the sender from the list that *link belongs to. */
+static void sender_close(struct sender **link)
+{
+    struct sender *sender = *link;
+    *link = sender->next;
+    if (sender->call != NULL) {
+        call_cancel(sender->call);
+    }
+    disconnect(sender);
+    uv_close((uv_handle_t *)&sender->pause, on_pause_closed);
+}
+
+static struct sender **sender_find(struct senders *senders, raft_id peer)
+{
+    struct sender **link = &senders->first;
+    while (*link != NULL && (*link)->peer != peer) {
+        link = &(*link)->next;
+    }
+    return link;
+}
+
+void senders_introduced(struct senders *senders, const struct preamble *preamble)
+{
+    struct sender *sender = *sender_find(senders, preamble->destination);
+    if (sender != NULL) {
+        sender->names_no_incarnation = preamble->incarnation == 0;
+    }
+}
+
+/* Any directory admits a preamble that names no incarnation, even an empty one in the place of a voter's. So such a
+ * connection is good only while a new one would name none either. */
+static bool is_outdated(struct sender *sender)
+{
+    if (!sender->names_no_incarnation) {
+        return false;
+    }
+    struct preamble preamble = {.kind = PREAMBLE_RAFT, .destination = sender->peer};
+    sender->senders->calls.introduce(sender->senders->calls.context, sender->peer, &preamble);
+    return preamble.incarnation != 0;
+}
+
+/* A peer at another address gets another sender. */
+static struct sender *sender_for(struct senders *senders, raft_id peer, const char *address)
+{
+    struct sender **link = sender_find(senders, peer);
+    if (*link != NULL && strcmp((*link)->address, address) == 0 && !is_outdated(*link)) {
+        return *link;
+    }
+    if (*link != NULL) {
+        sender_close(link);
+    }
+    return sender_new(senders, peer, address);
+}
+
+int senders_send(struct senders *senders, const struct raft_message *message, wire_done done,
+                 void *owner)
+{
+    struct sender *sender = sender_for(senders, message->server_id, message->server_address);
+    size_t n = message_payloads(message);
+    unsigned char *head;
+    struct sending *sending =
+        sender != NULL ? sending_new(sender, 1 + n, message_head_bytes(message), &head) : NULL;
+    if (sending == NULL) {
+        return RAFT_NOMEM;
+    }
+    message_head_write(message, head);
+    for (size_t i = 0; i < n; i++) {
+        payload_add(sending, message_payload(message, i));
+    }
+    if (sender->stream != NULL && sender->channel == NULL && write_begin(sender, sending) != 0) {
+        free(sending);
+        return RAFT_NOMEM;
+    }
+    sending->done = done;
+    sending->owner = owner;
+    *sender->end = sending;
+    sender->end = &sending->next;
+    if (sender->channel != NULL && sender->unencrypted == NULL) {
+        sender->unencrypted = sending;
+        pieces_write(sender);
+    }
+    if (!uv_is_active((uv_handle_t *)&sender->pause)) {
+        attempt(sender);
+    }
+    return 0;
+}
+
+void senders_close(struct senders *senders)
+{
+    while (senders->first != NULL) {
+        sender_close(&senders->first);
+    }
+}

@@ -1,0 +1,36 @@
+/* Sends messages to peers, over one connection to each.
+ *
+ * A connection opens when there is a message to send. Messages are written in order, with their
+ * payloads in place. After the greeting a peer never sends, so anything to read means the connection's end. All
+ * messages that wait for it are then given up at once. A message that finds no connection waits for
+ * a second, because the peer may just be starting.
+ *
+ * With TLS a message is encrypted only when the socket has taken everything before it. So a peer that does
+ * not read costs at most 1 MiB beside its messages.
+ *
+ * The caller bounds the number of messages and their bytes. Raft loop only. */
+#ifndef TIERKV_PEER_SENDER_H
+#define TIERKV_PEER_SENDER_H
+
+#include "peer/call.h"
+#include "peer/wire.h"
+
+#include <raft.h>
+#include <uv.h>
+
+struct sender;
+
+/* The owner fills in `calls`. */
+struct senders {
+    struct calls calls;
+    struct sender *first; /* One for each peer that was ever sent a message */
+};
+
+/* See wire_send and wire_close. */
+int senders_send(struct senders *senders, const struct raft_message *message, wire_done done,
+                 void *owner);
+void senders_close(struct senders *senders);
+/* calls.introduce reports each preamble that it has made. */
+void senders_introduced(struct senders *senders, const struct preamble *preamble);
+
+#endif

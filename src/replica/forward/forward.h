@@ -1,0 +1,17 @@
+/* Any node takes any request: see ask.h and answer.h. Raft loop. */
+#ifndef TIERKV_REPLICA_FORWARD_FORWARD_H
+#define TIERKV_REPLICA_FORWARD_FORWARD_H
+
+#include "replica/forward/mail.h"
+
+struct replica;
+
+/* Sends the mail, or opens it here if it is for this node itself. Empties it in any case. False: it is
+ * lost. */
+bool forward_deliver(struct replica *replica, struct mail *mail, raft_id to);
+/* Whether the message is a mail; it is then opened and freed. */
+bool forward_receive(struct replica *replica, struct raft_message *message);
+/* Once in each turn of the loop. */
+void forward_turn(struct replica *replica);
+
+#endif

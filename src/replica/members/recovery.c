@@ -1,0 +1,170 @@
+/* Goes on alone after the majority is lost for good: force_new_cluster. At the start, and on the
+ * Raft loop.
+ *
+ * The setting often stays where it was written, for example in a unit file. It must not separate
+ * the node again at each start. So DIR/node remembers how far the recovery has come:
+ *
+ *   recovery   started with the setting            started without it
+ *   armed      no other member answers: begun      -
+ *   begun      the same                            goes on, or armed if nothing had happened yet
+ *   done       only a warning                      armed
+ *
+ * After `begun`, the log gets a configuration of this node alone. Once the node leads, the state
+ * gets the id of a new cluster. The recovery is done when that is applied. */
+#include "replica/members/recovery.h"
+
+#include "replica/replica_private.h"
+
+#include "base/log.h"
+#include "state/leap.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+static int recovery_store(struct replica *replica, uint64_t cluster_id,
+                          enum identity_recovery recovery, char *error_text, size_t error_text_size)
+{
+    const char *path = replica->options.identity_path;
+    if (identity_change(path, &replica->identity, cluster_id, recovery) != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", path, strerror(errno));
+        return -1;
+    }
+    return 0;
+}
+
+/* Earlier programs did not store this. But the state knows whether a new cluster was formed. */
+static bool is_done(const struct replica *replica)
+{
+    return replica->identity.recovery == IDENTITY_RECOVERY_DONE ||
+           (replica->identity.recovery == IDENTITY_RECOVERY_UNKNOWN &&
+            state_cluster_id_before(replica->state) != 0);
+}
+
+/* Whether another member still runs; ret_text then names it. Several may be starting with the
+ * setting at once. Each listens for peers before it asks, so that at most one finds nobody. */
+static bool member_runs(const struct replica *replica, const struct command_member *member,
+                        char *ret_text, size_t size)
+{
+    const struct replica_options *options = &replica->options;
+    const bool is_own = strcmp(member->raft_address, options->raft_address) == 0;
+    const bool has_row = member->name[0] != '\0';
+    if (member->raft_id == replica->identity.raft_id || options->member_runs == NULL ||
+        !options->member_runs(options->context, has_row ? member->http_address : NULL,
+                              is_own ? NULL : member->raft_address, member->incarnation,
+                              replica->identity.cluster_id)) {
+        return false;
+    }
+    if (has_row) {
+        snprintf(ret_text, size, "the member %s still answers at %s or %s", member->name,
+                 member->http_address, member->raft_address);
+    } else {
+        snprintf(ret_text, size, "a member still answers at %s", member->raft_address);
+    }
+    return true;
+}
+
+/* Asks the members of the state, and those of the log: after a crash the state may lack the ones
+ * that joined last. */
+static bool any_member_runs(const struct replica *replica, char *ret_text, size_t size)
+{
+    struct raft_configuration configuration;
+    size_t n;
+    const struct command_member *members = state_members(replica->state, &n);
+    bool runs = false;
+    wire_queue(replica->wire);
+    for (size_t i = 0; i < n && !runs; i++) {
+        runs = member_runs(replica, &members[i], ret_text, size);
+    }
+    if (runs || backend_configuration(&replica->backend, &configuration) != 0) {
+        return runs;
+    }
+    for (unsigned i = 0; i < configuration.n && !runs; i++) {
+        struct command_member logged = {.raft_id = configuration.servers[i].id};
+        snprintf(logged.raft_address, sizeof(logged.raft_address), "%s",
+                 configuration.servers[i].address);
+        runs = member_runs(replica, &logged, ret_text, size);
+    }
+    raft_configuration_close(&configuration);
+    return runs;
+}
+
+int recovery_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const struct identity *own = &replica->identity;
+    /* The last run formed a new cluster, but ended before it stored the new id. */
+    if (own->cluster_id != 0 && own->cluster_id == state_cluster_id_before(replica->state) &&
+        recovery_store(replica, state_cluster_id(replica->state), IDENTITY_RECOVERY_DONE,
+                       error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (!replica->options.force_new_cluster) {
+        if (is_done(replica)) {
+            return recovery_store(replica, own->cluster_id, IDENTITY_RECOVERY_ARMED, error_text,
+                                  error_text_size);
+        }
+        return 0;
+    }
+    if (own->cluster_id == 0) {
+        snprintf(error_text, error_text_size,
+                 "force_new_cluster: this node has never belonged to a cluster");
+        return -1;
+    }
+    if (is_done(replica)) {
+        log_warning(
+            "force_new_cluster is ignored: this node has formed its new cluster already",
+            LOG_TEXT("remedy", "remove the setting; it works again after one start without it"));
+        return 0;
+    }
+    char who[768];
+    if (any_member_runs(replica, who, sizeof(who))) {
+        snprintf(error_text, error_text_size,
+                 "force_new_cluster: %s, and two clusters would take writes. Start this node "
+                 "without the setting; or, if the majority is lost for good, stop every other "
+                 "member first",
+                 who);
+        return -1;
+    }
+    if (recovery_store(replica, own->cluster_id, IDENTITY_RECOVERY_BEGUN, error_text,
+                       error_text_size) != 0) {
+        return -1;
+    }
+    replica->recovery.due = true;
+    return 0;
+}
+
+int recovery_resume(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const struct identity *own = &replica->identity;
+    if (replica->recovery.due || own->recovery != IDENTITY_RECOVERY_BEGUN) {
+        return 0;
+    }
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    /* The log has the configuration of this node alone, but the state still has the old cluster's
+     * id. */
+    if (configuration->n == 1 && configuration->servers[0].id == own->raft_id) {
+        replica->recovery.due = true;
+        return 0;
+    }
+    return recovery_store(replica, own->cluster_id, IDENTITY_RECOVERY_ARMED, error_text,
+                          error_text_size);
+}
+
+void recovery_propose(struct replica *replica, uint64_t cluster_id)
+{
+    struct tiers_position position;
+    uint64_t leap_last;
+    tiers_position_applied(replica->tiers, &position);
+    if (!leap_choose(position.revision, &leap_last)) {
+        log_warning("the clock is wrong: revisions that clients know may come again",
+                    LOG_TEXT("remedy", "set the clock, make a backup, and restore it"));
+    }
+    size_t bytes = 0;
+    void *command = command_cluster_reset(cluster_id, replica->identity.raft_id, leap_last,
+                                          change_wall_clock_ms(), &bytes);
+    replica->recovery.due = false;
+    propose_internal(replica, command, bytes);
+    level_raise(replica); /* Keeps out earlier releases, which cannot apply that command */
+    log_warning("this node forms a new cluster alone: never start a member of the old cluster "
+                "with its old data directory");
+}

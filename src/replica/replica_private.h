@@ -1,0 +1,92 @@
+/* The parts of the replica. Each has a header of its own. Only its own file writes its struct;
+ * others call its functions, or read the members that its header documents. Everything belongs to
+ * the Raft loop unless marked otherwise. */
+#ifndef TIERKV_REPLICA_REPLICA_PRIVATE_H
+#define TIERKV_REPLICA_REPLICA_PRIVATE_H
+
+#include "command/command.h"
+#include "command/compression.h"
+#include "raft/backend.h"
+#include "replica/catch_up.h"
+#include "raft/driver/driver.h"
+#include "raft/driver/lease.h"
+#include "replica/fitness.h"
+#include "replica/forward/answer.h"
+#include "replica/forward/ask.h"
+#include "replica/forward/confirm.h"
+#include "replica/historian.h"
+#include "replica/leases.h"
+#include "replica/locks.h"
+#include "replica/loop.h"
+#include "replica/members/admission.h"
+#include "replica/members/level.h"
+#include "replica/members/moved.h"
+#include "replica/members/own_member.h"
+#include "replica/members/recovery.h"
+#include "replica/members/steps.h"
+#include "replica/members/wrong_data.h"
+#include "peer/identity.h"
+#include "replica/propose.h"
+#include "replica/queue.h"
+#include "replica/releases.h"
+#include "replica/replica.h"
+#include "replica/status.h"
+#include "replica/transfer/transfer.h"
+#include "replica/truncate.h"
+#include "state/state.h"
+
+/* How far the start has come. After a failure, each stage tells what has to be closed. */
+enum replica_stage {
+    REPLICA_STAGE_NONE,
+    REPLICA_STAGE_LOOP,    /* uv_loop_init */
+    REPLICA_STAGE_HANDLES, /* replica_loop_open */
+    REPLICA_STAGE_WIRE,    /* wire_open */
+    REPLICA_STAGE_BACKEND, /* backend_open */
+    REPLICA_STAGE_DRIVER,  /* driver_init */
+    REPLICA_STAGE_RUNNING, /* raft_io.init: from here on raft_io.close closes everything */
+};
+
+struct replica {
+    /* Set by replica.c at the start. Any thread may read them. */
+    enum replica_stage stage;
+    struct replica_options options; /* With copies of its texts */
+    struct tiers *tiers;
+    struct state *state;
+    struct wire *wire; /* The network between nodes */
+    pthread_t thread;
+    uint64_t run;        /* Random number of this start */
+    bool was_member;     /* See replica_was_member */
+    bool has_wrong_data; /* See replica_has_wrong_data */
+
+    struct identity identity; /* Who this node is */
+    struct replica_loop loop; /* The Raft loop and its handles */
+    struct queue queue;       /* Operations on their way to the loop and back */
+    struct status status;     /* The status for other threads */
+
+    struct driver driver;         /* Steps libraft's core */
+    struct lease lease;           /* How long leadership holds */
+    struct backend backend;       /* The log's files */
+    struct truncation truncation; /* Keeps the log short */
+    struct historian historian;   /* Feeds the history */
+    struct propose propose;       /* Writes into log entries, and results back */
+    struct ask ask;               /* Operations passed on to the leader */
+    struct answer answer;         /* The same as the leader gets them */
+    struct confirm confirm;       /* Changes of users and roles, until all members have them */
+    struct catch_up catch_up;     /* Whether this node has applied what was committed */
+    struct fitness fitness;       /* Whether this node can take writes */
+    struct leases leases;         /* How long the leases of keys still last */
+    struct locks locks;           /* Writes that wait for a lock */
+    struct releases releases;     /* Keys of sessions that have ended */
+
+    struct changes changes;       /* Changes of the membership */
+    struct own_member own_member; /* This node's row in the member table */
+    struct level level;           /* Which commands the cluster may use */
+    struct admission admission;   /* Which peers may connect */
+    struct moved moved;           /* Members found at new addresses */
+    struct recovery recovery;     /* From a lost majority */
+
+    struct transfer_serving servings[TRANSFERS_MAX]; /* The state on its way to other nodes */
+    struct transfer_fetching fetching;               /* The state on its way to this node */
+};
+
+#endif
