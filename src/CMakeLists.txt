@@ -32,16 +32,20 @@ tierkv_module(backup PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 tierkv_module(watch tierkv_base tierkv_tiers)
 tierkv_module(dns tierkv_base resolv)
 tierkv_module(storage tierkv_backup tierkv_base tierkv_replica tierkv_state tierkv_command tierkv_tiers)
-tierkv_module(http tierkv_base tierkv_replica tierkv_watch tierkv_tiers PkgConfig::TIERKV_H2O
+tierkv_module(json tierkv_base PkgConfig::TIERKV_JANSSON)
+tierkv_module(front tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
+tierkv_module(http tierkv_front tierkv_json PkgConfig::TIERKV_H2O
               PkgConfig::TIERKV_OPENSSL ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON)
+target_link_libraries(tierkv_front PUBLIC tierkv_http)
+set_property(TARGET tierkv_front PROPERTY LINK_INTERFACE_MULTIPLICITY 4)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.
 set_source_files_properties(
-  http/answer_fields.c http/buffers.c http/guard.c http/guard_body.c http/guard_expect.c PROPERTIES
-  INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/http/h2o_internal)
+  http/h2o/answer_fields.c http/buffers.c http/h2o/guard.c http/h2o/guard_body.c http/h2o/guard_expect.c PROPERTIES
+  INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/http/h2o/internal)
 tierkv_module(api tierkv_http tierkv_storage)
 # Reading libh2o's headers is a fifth of the work for these files. Builds without a sanitizer show a missing include.
 if(TIERKV_SANITIZE)
-  foreach(module http api)
+  foreach(module front http api)
     target_compile_definitions(tierkv_${module} PRIVATE H2O_USE_LIBUV=0)
     target_precompile_headers(tierkv_${module} PRIVATE <h2o.h> <jansson.h>)
   endforeach()

@@ -57,6 +57,7 @@ set(libs_watch tierkv_watch tierkv_tiers)
 set(libs_dns tierkv_dns)
 # A fake stands in for the replica: its symbols are found before the library's.
 set(libs_http tierkv_api tierkv_http tierkv_replica)
+set(libs_json tierkv_json)
 set(libs_api ${libs_http})
 # Its tests talk to small servers on libh2o.
 set(libs_client tierkv_client PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
@@ -99,7 +100,7 @@ endif()
 # Modules whose code several threads run.
 set(concurrent_modules access_trace api base dns http log naming peer raft replica security tiers)
 # Tests among theirs that run one thread, at length.
-set(single_threaded_tests http_json_text_test log_log_test tiers_cold_scan_test tiers_hot_table_test
+set(single_threaded_tests log_log_test tiers_cold_scan_test tiers_hot_table_test
                           tiers_mover_copies_test tiers_mover_gather_test tiers_mover_mover_test
                           tiers_observer_cache_model_test tiers_observer_observer_test tiers_scan_test
                           tiers_warm_scrub_test)
@@ -136,8 +137,8 @@ foreach(source ${unit_sources})
     target_link_libraries(${program} PRIVATE server_fixture)
   endif()
   if(name STREQUAL "answer_fields_test")
-    # It sees libh2o's connections, as src/http/answer_fields.c does.
-    target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o_internal)
+    # It sees libh2o's connections, as src/http/h2o/answer_fields.c does.
+    target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o/internal)
     target_link_libraries(${program} PRIVATE PkgConfig::TIERKV_NGHTTP2)
   endif()
   file(STRINGS ${source} faults REGEX "include \"lib/faults/|include \"crash_scenario")
@@ -333,7 +334,7 @@ if(TIERKV_FUZZ)
   target_link_libraries(trace_fuzz PRIVATE benchlib)
   target_link_options(front_fuzz PRIVATE LINKER:--wrap=loop_view_renew)
   # It sees the states of libh2o's streams, as src/http/buffers.c does.
-  target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o_internal)
+  target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o/internal)
 endif()
 
 add_subdirectory(unit/bench/tierbench/plugin)

@@ -8,8 +8,8 @@
 #ifndef TIERKV_GRPC_CALL_H
 #define TIERKV_GRPC_CALL_H
 
-#include "http/caller.h"
-#include "http/text.h"
+#include "base/text.h"
+#include "front/caller.h"
 
 /* The codes that this server uses. */
 enum grpc_code {

@@ -3,7 +3,7 @@
 #ifndef TIERKV_GRPC_DEADLINES_H
 #define TIERKV_GRPC_DEADLINES_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 #define DEADLINES_SLOTS 256
 

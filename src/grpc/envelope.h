@@ -3,7 +3,7 @@
 #ifndef TIERKV_GRPC_ENVELOPE_H
 #define TIERKV_GRPC_ENVELOPE_H
 
-#include "http/text.h"
+#include "base/text.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,7 +2,7 @@
 #ifndef TIERKV_GRPC_FIELDS_H
 #define TIERKV_GRPC_FIELDS_H
 
-#include "http/text.h"
+#include "base/text.h"
 
 #include <stdbool.h>
 #include <stddef.h>

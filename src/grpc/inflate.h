@@ -2,7 +2,7 @@
 #ifndef TIERKV_GRPC_INFLATE_H
 #define TIERKV_GRPC_INFLATE_H
 
-#include "http/text.h"
+#include "base/text.h"
 
 enum inflate_result { INFLATE_DONE, INFLATE_TOO_LARGE, INFLATE_DAMAGED, INFLATE_NO_MEMORY };
 

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "grpc/frames.h"
-#include "http/tls_socket.h"
+#include "http/h2o/tls_socket.h"
 
 #include <errno.h>
 #include <stdlib.h>

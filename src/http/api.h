@@ -2,7 +2,7 @@
 #ifndef TIERKV_HTTP_API_H
 #define TIERKV_HTTP_API_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 #include "http/uri.h"
 
 struct route_rights;

@@ -3,8 +3,8 @@
 
 #include "base/address.h"
 #include "base/utf8.h"
-#include "http/body_fault.h"
 #include "http/parameters.h"
+#include "json/body_fault.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 #ifndef TIERKV_HTTP_BODY_H
 #define TIERKV_HTTP_BODY_H
 
-#include "http/body_object.h"
 #include "replica/replica.h"
+#include "json/body_object.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "grpc/front.h"
+#include "http/h2o/tls_socket.h"
 #include "http/handshake.h"
-#include "http/tls_socket.h"
 #include "http/websocket.h"
 
 #include <h2o/http2_internal.h>

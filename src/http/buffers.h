@@ -15,7 +15,7 @@
 #ifndef TIERKV_HTTP_BUFFERS_H
 #define TIERKV_HTTP_BUFFERS_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* Smaller answers need no buffers_admit(). */
 #define BUFFERS_LARGE_BYTES 4096

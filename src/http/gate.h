@@ -7,7 +7,7 @@
 #ifndef TIERKV_HTTP_GATE_H
 #define TIERKV_HTTP_GATE_H
 
-#include "http/caller.h"
+#include "front/caller.h"
 
 #define RIGHTS_PUBLIC 0 /* Anybody may ask, and credentials are not looked at */
 /* Of a body or a message to such a route. The longest name and password fit, however they are escaped */

@@ -4,9 +4,9 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "http/linger.h"
-#include "http/malformed.h"
-#include "http/tls_socket.h"
+#include "http/h2o/linger.h"
+#include "http/h2o/malformed.h"
+#include "http/h2o/tls_socket.h"
 #include "security/throttle.h"
 #include "security/tls/tls.h"
 

@@ -7,7 +7,7 @@
 #ifndef TIERKV_HTTP_HANDSHAKE_H
 #define TIERKV_HTTP_HANDSHAKE_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* Before the server's loops start. 0, or -1: out of memory. */
 int handshakes_open(struct http_server *server);

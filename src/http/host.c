@@ -1,9 +1,9 @@
 /* See host.h. Programs may use any name, and pass after one look at their headers. */
 #include "http/host.h"
 
-#include "http/caller.h"
+#include "front/caller.h"
+#include "http/h2o/tls_socket.h"
 #include "http/respond.h"
-#include "http/tls_socket.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

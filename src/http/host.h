@@ -6,7 +6,7 @@
 #ifndef TIERKV_HTTP_HOST_H
 #define TIERKV_HTTP_HOST_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* Returns false if the request came from a browser for a foreign host. It was then answered with 421. */
 bool host_admit(h2o_req_t *req, struct loop *loop);

@@ -4,7 +4,7 @@
 #ifndef TIERKV_HTTP_JSON_STREAM_H
 #define TIERKV_HTTP_JSON_STREAM_H
 
-#include "http/json_text.h"
+#include "json/text.h"
 
 struct json_stream {
     bool is_base64;

@@ -5,8 +5,8 @@
 #ifndef TIERKV_HTTP_LEASE_CHECK_H
 #define TIERKV_HTTP_LEASE_CHECK_H
 
-#include "http/caller.h"
-#include "http/request.h"
+#include "front/caller.h"
+#include "front/request.h"
 
 struct lease_use {
     uint64_t lease;

@@ -3,7 +3,7 @@
 #ifndef TIERKV_HTTP_LEASE_MAKER_H
 #define TIERKV_HTTP_LEASE_MAKER_H
 
-#include "http/caller.h"
+#include "front/caller.h"
 
 #define LEASE_KIND_LOCK            "lock" /* It was made for a lock. A session has its JSON there */
 #define LEASE_MAKER_KIND_BYTES_MAX 14

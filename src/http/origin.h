@@ -8,7 +8,7 @@
 #ifndef TIERKV_HTTP_ORIGIN_H
 #define TIERKV_HTTP_ORIGIN_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* Runs before a request is routed. Returns false if the request is already answered, because it was
  * refused or was a browser's preflight question. */

@@ -3,7 +3,7 @@
 #ifndef TIERKV_HTTP_PREFERENCES_H
 #define TIERKV_HTTP_PREFERENCES_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* Whether the client wants this media type in place of JSON: it names the type with no lower weight, or
  * accepts it and excludes JSON. `type` is in lower case. */

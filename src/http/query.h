@@ -2,7 +2,7 @@
 #ifndef TIERKV_HTTP_QUERY_H
 #define TIERKV_HTTP_QUERY_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 #include "http/uri.h"
 
 /* Returns false if the query was refused. The request is then answered. */

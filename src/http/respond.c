@@ -4,8 +4,8 @@
 #include "base/metrics.h"
 #include "base/utf8.h"
 #include "http/api.h"
-#include "http/json_text.h"
-#include "http/tls_socket.h"
+#include "http/h2o/tls_socket.h"
+#include "json/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>

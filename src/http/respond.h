@@ -3,7 +3,7 @@
 #ifndef TIERKV_HTTP_RESPOND_H
 #define TIERKV_HTTP_RESPOND_H
 
-#include "http/request.h"
+#include "front/request.h"
 
 #include <jansson.h>
 

@@ -1,14 +1,14 @@
 /* See server.h. Prepares what the loops share, and starts and stops them. */
 #include "base/clock.h"
+#include "front/loop.h"
 #include "http/api.h"
-#include "http/early_redirect.h"
-#include "http/framing.h"
 #include "http/gate.h"
-#include "http/guard.h"
+#include "http/h2o/early_redirect.h"
+#include "http/h2o/framing.h"
+#include "http/h2o/guard.h"
+#include "http/h2o/library_errors.h"
+#include "http/h2o/linger.h"
 #include "http/handshake.h"
-#include "http/library_errors.h"
-#include "http/linger.h"
-#include "http/loop.h"
 #include "http/origin.h"
 #include "http/respond.h"
 
@@ -261,7 +261,7 @@ int http_server_start(const struct http_server_options *options, struct http_ser
 
     if (!guard_is_linked()) {
         snprintf(error_text, error_text_size,
-                 "this program was linked so that libh2o passes by its guard (http/guard.h)");
+                 "this program was linked so that libh2o passes by its guard (http/h2o/guard.h)");
         return -1;
     }
     server = calloc(1, sizeof(*server));

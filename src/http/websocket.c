@@ -5,10 +5,10 @@
 #include "http/websocket.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "http/buffers.h"
-#include "http/linger.h"
+#include "http/h2o/linger.h"
 #include "http/respond.h"
-#include "http/text.h"
 
 #include <openssl/sha.h>
 #include <wslay/wslay.h>

@@ -6,7 +6,7 @@
 #ifndef TIERKV_HTTP_WEBSOCKET_H
 #define TIERKV_HTTP_WEBSOCKET_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* A larger message of a client ends the connection, with the code 1009. */
 #define WEBSOCKET_MESSAGE_BYTES_MAX 65536

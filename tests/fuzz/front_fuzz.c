@@ -7,14 +7,14 @@
  * After a G the steps go to the port of gRPC. The path /u becomes a WebSocket. */
 #include "front_streams.h"
 
+#include "front/caller.h"
+#include "front/loop.h"
 #include "grpc/front.h"
 #include "http/api.h"
 #include "http/buffers.h"
-#include "http/caller.h"
-#include "http/framing.h"
-#include "http/guard.h"
-#include "http/loop.h"
-#include "http/repeated_field.h"
+#include "http/h2o/framing.h"
+#include "http/h2o/guard.h"
+#include "http/h2o/repeated_field.h"
 
 #include "base/log.h"
 

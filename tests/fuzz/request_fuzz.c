@@ -4,8 +4,8 @@
  * The first byte chooses which of them the rest is. */
 #include "base/utf8.h"
 #include "http/body.h"
-#include "http/json_text.h"
 #include "http/uri.h"
+#include "json/text.h"
 
 #include <assert.h>
 #include <jansson.h>

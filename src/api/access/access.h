@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_ACCESS_ACCESS_H
 #define TIERKV_API_ACCESS_ACCESS_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* `path` is what follows /users or /roles. */
 void users_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);

@@ -1,9 +1,9 @@
 /* See form.h. No message repeats a value of the body, which may be a password. */
 #include "api/access/form.h"
 
-#include "http/body_fault.h"
-#include "http/json_tree.h"
 #include "security/password.h"
+#include "json/body_fault.h"
+#include "json/tree.h"
 
 #include <stdarg.h>
 #include <stdio.h>

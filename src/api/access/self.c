@@ -2,7 +2,7 @@
 #include "api/access/access.h"
 #include "api/access/form.h"
 #include "api/access/submit.h"
-#include "http/passwords.h"
+#include "front/passwords.h"
 
 static void login_checked(struct request *request, const struct password_answer *answer)
 {

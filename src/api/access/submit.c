@@ -1,7 +1,7 @@
 /* See submit.h. */
 #include "api/access/submit.h"
 
-#include "http/passwords.h"
+#include "front/passwords.h"
 #include "http/respond.h"
 
 #include <inttypes.h>

@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_ACCESS_SUBMIT_H
 #define TIERKV_API_ACCESS_SUBMIT_H
 
+#include "front/caller.h"
 #include "grants/change.h"
-#include "http/caller.h"
 
 /* All pointers stay valid as long as the request. */
 struct submission {

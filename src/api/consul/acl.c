@@ -2,7 +2,7 @@
 #include "api/consul/acl.h"
 
 #include "api/consul/answer.h"
-#include "http/caller.h"
+#include "front/caller.h"
 #include "naming/item.h"
 
 #include <stdio.h>

@@ -4,8 +4,8 @@
 #include "api/consul/query.h"
 #include "base/metrics.h"
 #include "http/buffers.h"
-#include "http/json_text.h"
 #include "http/respond.h"
+#include "json/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
 #ifndef TIERKV_API_CONSUL_ANSWER_H
 #define TIERKV_API_CONSUL_ANSWER_H
 
-#include "http/request.h"
-#include "http/text.h"
+#include "base/text.h"
+#include "front/request.h"
 
 #include <jansson.h>
 

@@ -3,7 +3,7 @@
 
 #include "api/consul/session_id.h"
 #include "base/utf8.h"
-#include "http/json_text.h"
+#include "json/text.h"
 
 #define H2O_USE_LIBUV 0
 #include <h2o.h>

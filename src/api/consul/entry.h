@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_ENTRY_H
 #define TIERKV_API_CONSUL_ENTRY_H
 
-#include "http/text.h"
+#include "base/text.h"
 #include "tiers/tiers.h"
 
 /* Borrows the record's bytes. */

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_LEASE_LOOK_H
 #define TIERKV_API_CONSUL_LEASE_LOOK_H
 
-#include "http/request.h"
+#include "front/request.h"
 
 struct lease_look {
     void *owner; /* For the caller */

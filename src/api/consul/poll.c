@@ -6,7 +6,7 @@
 
 #include "api/consul/answer.h"
 #include "base/clock.h"
-#include "http/watching.h"
+#include "front/watching.h"
 
 #include <stdatomic.h>
 

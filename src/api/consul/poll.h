@@ -13,8 +13,8 @@
 
 #include "api/consul/query.h"
 #include "api/consul/sight.h"
-#include "http/caller.h"
-#include "http/request.h"
+#include "front/caller.h"
+#include "front/request.h"
 #include "watch/ranges.h"
 
 /* First member of the endpoint's struct, which begins as zeros in the request's pool. */

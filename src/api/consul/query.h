@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_CONSUL_QUERY_H
 #define TIERKV_API_CONSUL_QUERY_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 #include "http/uri.h"
 
 bool query_has(const h2o_req_t *req, const char *name);

@@ -11,10 +11,10 @@
 #include "api/consul/session_id.h"
 #include "api/consul/tree.h"
 #include "base/clock.h"
+#include "front/topics.h"
 #include "http/lease_check.h"
 #include "http/lease_maker.h"
 #include "http/lease_rule.h"
-#include "http/topics.h"
 
 #include <endian.h>
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_SESSION_H
 #define TIERKV_API_CONSUL_SESSION_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* `path` is what follows /v1/session/, as it was sent. */
 void session_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);

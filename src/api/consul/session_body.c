@@ -3,8 +3,8 @@
 #include "api/consul/session_body.h"
 
 #include "api/consul/duration.h"
-#include "http/json_tree.h"
 #include "replica/replica.h"
+#include "json/tree.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 
 #include "api/consul/answer.h"
 #include "base/address.h"
-#include "http/caller.h"
+#include "front/caller.h"
 #include "naming/item.h"
 
 #include <inttypes.h>

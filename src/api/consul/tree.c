@@ -3,8 +3,8 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/entry.h"
+#include "front/caller.h"
 #include "grants/registry.h"
-#include "http/caller.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #define TIERKV_API_CONSUL_TREE_H
 
 #include "api/consul/sight.h"
-#include "http/request.h"
+#include "front/request.h"
 #include "watch/ranges.h"
 
 /* Of keys, values and rows */

@@ -3,8 +3,8 @@
 
 #include "api/consul/session_id.h"
 #include "http/base64.h"
-#include "http/body_list.h"
 #include "tiers/tiers.h"
+#include "json/body_list.h"
 
 #include <errno.h>
 #include <stdlib.h>

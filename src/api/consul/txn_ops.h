@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_TXN_OPS_H
 #define TIERKV_API_CONSUL_TXN_OPS_H
 
-#include "http/body_object.h"
+#include "json/body_object.h"
 
 #include <stdint.h>
 

@@ -2,7 +2,7 @@
 #include "api/consul/txn_rights.h"
 
 #include "api/consul/entry.h"
-#include "http/caller.h"
+#include "front/caller.h"
 #include "http/lease_check.h"
 #include "watch/ranges.h"
 

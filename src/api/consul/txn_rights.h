@@ -3,7 +3,7 @@
 #define TIERKV_API_CONSUL_TXN_RIGHTS_H
 
 #include "api/consul/txn_state.h"
-#include "http/request.h"
+#include "front/request.h"
 
 /* Before anything is read. Marks the keys that the caller may not read. False: the request was answered. */
 bool txn_may(struct request *request, struct txn_state *state);

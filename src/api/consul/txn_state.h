@@ -4,7 +4,7 @@
 #define TIERKV_API_CONSUL_TXN_STATE_H
 
 #include "api/consul/txn_ops.h"
-#include "http/text.h"
+#include "base/text.h"
 #include "replica/replica.h"
 
 /* Stands for the revision that the transaction will get. */

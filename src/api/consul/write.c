@@ -14,8 +14,8 @@
 #include "api/consul/query.h"
 #include "api/consul/session_id.h"
 #include "base/metrics.h"
-#include "http/caller.h"
-#include "http/guard_body.h"
+#include "front/caller.h"
+#include "http/h2o/guard_body.h"
 #include "http/lease_check.h"
 #include "watch/ranges.h"
 

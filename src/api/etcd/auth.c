@@ -2,7 +2,7 @@
 #include "api/etcd/auth.h"
 
 #include "api/etcd/permit.h"
-#include "http/passwords.h"
+#include "front/passwords.h"
 
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "api/etcd/auth.h"
 
 #include "api/etcd/permit.h"
+#include "front/passwords.h"
 #include "grants/change.h"
-#include "http/passwords.h"
 
 #include <string.h>
 

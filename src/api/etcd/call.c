@@ -3,7 +3,7 @@
 
 #include "api/etcd/permit.h"
 #include "api/etcd/select.h"
-#include "http/forward.h"
+#include "front/forward.h"
 
 #include <stdatomic.h>
 

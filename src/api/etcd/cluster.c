@@ -4,7 +4,7 @@
  * borrows, since the client may go away before. */
 #include "api/etcd/cluster.h"
 
-#include "http/forward.h"
+#include "front/forward.h"
 
 #include <stdlib.h>
 #include <string.h>

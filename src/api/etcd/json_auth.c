@@ -3,7 +3,7 @@
 
 #include "api/etcd/auth.h"
 #include "api/etcd/json_read.h"
-#include "http/json_text.h"
+#include "json/text.h"
 
 static const char *const type_names[] = {"READ", "WRITE", "READWRITE"};
 

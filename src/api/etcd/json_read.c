@@ -2,8 +2,8 @@
 #include "api/etcd/json_read.h"
 
 #include "http/base64.h"
-#include "http/json_tree.h"
 #include "replica/replica.h"
+#include "json/tree.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -5,8 +5,8 @@
 #include <h2o.h>
 
 #include "base/utf8.h"
-#include "http/json_text.h"
 #include "http/respond.h"
+#include "json/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #define TIERKV_API_ETCD_JSON_WRITE_H
 
 #include "api/etcd/message.h"
-#include "http/text.h"
+#include "base/text.h"
 
 /* Writes {"header":{…} without the closing brace. */
 void json_write_header(struct text *text, const struct etcd_header *header);

@@ -4,7 +4,7 @@
 #define TIERKV_API_ETCD_PERMIT_H
 
 #include "api/etcd/call.h"
-#include "http/caller.h"
+#include "front/caller.h"
 
 /* Whether the caller has one of these rights on the whole scope. False: the call has failed, and its next step
  * is STEP_DONE. */

@@ -3,7 +3,7 @@
 #define TIERKV_API_ETCD_PROTO_H
 
 #include "api/etcd/message.h"
-#include "http/text.h"
+#include "base/text.h"
 
 /* Field numbers with the type that the field has in the message. */
 #define PROTO_NUMBER(field) ((unsigned)(field) << 3)

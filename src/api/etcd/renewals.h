@@ -7,7 +7,7 @@
 #define TIERKV_API_ETCD_RENEWALS_H
 
 #include "api/etcd/steps.h"
-#include "http/text.h"
+#include "base/text.h"
 
 struct renewals;
 

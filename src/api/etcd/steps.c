@@ -7,7 +7,7 @@
 #include "api/etcd/steps.h"
 
 #include "api/etcd/permit.h"
-#include "http/passwords.h"
+#include "front/passwords.h"
 
 void steps_open(struct steps *steps, struct request *request, void (*done)(struct steps *steps))
 {

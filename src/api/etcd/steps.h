@@ -4,7 +4,7 @@
 #define TIERKV_API_ETCD_STEPS_H
 
 #include "api/etcd/call.h"
-#include "http/request.h"
+#include "front/request.h"
 
 /* Part of a larger struct, which begins as zeros. */
 struct steps {

@@ -1,8 +1,8 @@
 /* STEP_WATCH: see steps.h. The call counts for watches_max while it waits, and request_timeout no longer ends
  * it. It goes on from a timer, outside the hub. */
 #include "api/etcd/steps.h"
-#include "http/subscriber.h"
-#include "http/waiting_client.h"
+#include "front/subscriber.h"
+#include "front/waiting_client.h"
 
 #include <stdlib.h>
 

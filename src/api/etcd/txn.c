@@ -15,7 +15,7 @@
 #include "api/etcd/txn.h"
 
 #include "api/etcd/call.h"
-#include "http/forward.h"
+#include "front/forward.h"
 
 static enum step attempt_begin(struct call *call);
 static enum step path_run(struct call *call);

@@ -12,8 +12,8 @@
 #include "api/etcd/json_write.h"
 #include "api/etcd/run.h"
 #include "api/etcd/watch_json.h"
+#include "front/watching.h"
 #include "http/respond.h"
-#include "http/watching.h"
 
 #include <stdlib.h>
 

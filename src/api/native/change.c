@@ -5,11 +5,11 @@
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
 #include "base/utf8.h"
-#include "http/caller.h"
-#include "http/json_text.h"
+#include "front/caller.h"
 #include "http/preferences.h"
 #include "http/respond.h"
 #include "security/token.h"
+#include "json/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,9 +3,9 @@
 #ifndef TIERKV_API_NATIVE_CHANGE_H
 #define TIERKV_API_NATIVE_CHANGE_H
 
-#include "http/loop.h"
+#include "front/loop.h"
+#include "front/request.h"
 #include "http/parameters.h"
-#include "http/request.h"
 
 /* The parameters of PUT and DELETE /key/K. */
 struct change_query {

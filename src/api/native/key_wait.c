@@ -15,12 +15,12 @@
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "base/clock.h"
-#include "http/forward.h"
+#include "front/forward.h"
+#include "front/request.h"
+#include "front/watching.h"
 #include "http/parameters.h"
 #include "http/preferences.h"
-#include "http/request.h"
 #include "http/respond.h"
-#include "http/watching.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_NATIVE_KEYS_H
 #define TIERKV_API_NATIVE_KEYS_H
 
-#include "http/request.h"
+#include "front/request.h"
 
 /* `path` is the part after "/key" as the client sent it, without the query. */
 void key_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);

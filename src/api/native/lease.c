@@ -5,14 +5,14 @@
 #include "api/native/lease.h"
 
 #include "api/native/keys.h"
+#include "front/forward.h"
+#include "front/request.h"
 #include "http/body.h"
-#include "http/body_fault.h"
-#include "http/forward.h"
 #include "http/lease_check.h"
 #include "http/lease_maker.h"
 #include "http/parameters.h"
-#include "http/request.h"
 #include "http/respond.h"
+#include "json/body_fault.h"
 
 #include <inttypes.h>
 #include <stdio.h>

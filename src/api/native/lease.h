@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_NATIVE_LEASE_H
 #define TIERKV_API_NATIVE_LEASE_H
 
-#include "http/body_object.h"
-#include "http/loop.h"
+#include "front/loop.h"
+#include "json/body_object.h"
 
 /* `path` is what follows "/lease". */
 void lease_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);

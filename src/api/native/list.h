@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_NATIVE_LIST_H
 #define TIERKV_API_NATIVE_LIST_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* Whether a request for /key is one for a list. */
 bool list_is_asked(const h2o_req_t *req);

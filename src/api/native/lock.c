@@ -14,11 +14,11 @@
 #include "api/native/lock_wait.h"
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
+#include "front/request.h"
 #include "http/base64.h"
 #include "http/lease_check.h"
 #include "http/lease_maker.h"
 #include "http/parameters.h"
-#include "http/request.h"
 #include "http/respond.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* See lock_wait.h. */
 #include "api/native/lock_wait.h"
 
-#include "http/caller.h"
+#include "front/caller.h"
 #include "http/respond.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_NATIVE_LOCK_WAIT_H
 #define TIERKV_API_NATIVE_LOCK_WAIT_H
 
-#include "http/request.h"
+#include "front/request.h"
 
 struct lock_wait_type {
     /* As for request_submit(), if the client still waits. */

@@ -3,7 +3,7 @@
 #include "api/native/past.h"
 
 #include "api/native/value_answer.h"
-#include "http/forward.h"
+#include "front/forward.h"
 #include "http/respond.h"
 #include "watch/ranges.h"
 

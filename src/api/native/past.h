@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_NATIVE_PAST_H
 #define TIERKV_API_NATIVE_PAST_H
 
-#include "http/request.h"
+#include "front/request.h"
 
 struct past {
     uint64_t revision;

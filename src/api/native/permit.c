@@ -2,8 +2,8 @@
 #include "api/native/permit.h"
 
 #include "base/clock.h"
+#include "front/subscriber.h"
 #include "http/gate.h"
-#include "http/subscriber.h"
 #include "security/token.h"
 
 #include <string.h>

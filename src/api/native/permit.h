@@ -1,12 +1,12 @@
-/* What the native endpoints share when they check rights, beside http/caller.h. Runs on the loop's thread.
+/* What the native endpoints share when they check rights, beside front/caller.h. Runs on the loop's thread.
  *
  * An endpoint checks its keys before it looks whether they exist. A request that has waited checks again
  * before it shows a value: this node may have learnt of a change of rights meanwhile. */
 #ifndef TIERKV_API_NATIVE_PERMIT_H
 #define TIERKV_API_NATIVE_PERMIT_H
 
-#include "http/caller.h"
-#include "http/request.h"
+#include "front/caller.h"
+#include "front/request.h"
 
 /* caller_may() for a request that waits. False: it was answered. */
 bool permit_request(struct request *request, unsigned rights, struct scope scope);

@@ -1,7 +1,7 @@
 /* See row.h. */
 #include "api/native/row.h"
 
-#include "http/json_text.h"
+#include "json/text.h"
 
 #define H2O_USE_LIBUV 0
 #include <h2o.h>

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_NATIVE_ROW_H
 #define TIERKV_API_NATIVE_ROW_H
 
-#include "http/text.h"
+#include "base/text.h"
 #include "tiers/tiers.h"
 
 struct row {

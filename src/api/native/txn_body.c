@@ -3,9 +3,9 @@
 
 #include "http/base64.h"
 #include "http/body.h"
-#include "http/body_fault.h"
-#include "http/body_list.h"
 #include "tiers/tiers.h"
+#include "json/body_fault.h"
+#include "json/body_list.h"
 
 #include <errno.h>
 #include <stdio.h>

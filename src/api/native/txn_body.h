@@ -4,7 +4,7 @@
 #ifndef TIERKV_API_NATIVE_TXN_BODY_H
 #define TIERKV_API_NATIVE_TXN_BODY_H
 
-#include "http/body_object.h"
+#include "json/body_object.h"
 
 #include <stdint.h>
 

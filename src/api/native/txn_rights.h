@@ -4,7 +4,7 @@
 #define TIERKV_API_NATIVE_TXN_RIGHTS_H
 
 #include "api/native/txn_body.h"
-#include "http/request.h"
+#include "front/request.h"
 
 /* Checks the keys. False: the request was answered. */
 bool txn_rights_permit(struct request *request, const struct txn_body *body);

@@ -3,7 +3,7 @@
 #define TIERKV_API_NATIVE_VALUE_ANSWER_H
 
 #include "api/native/row.h"
-#include "http/loop.h"
+#include "front/loop.h"
 #include "http/uri.h"
 
 /* Adds which state this node has applied, and when it last heard from a leader. Call this before a

@@ -17,12 +17,12 @@
 #include "api/native/watch_stream.h"
 #include "api/native/watch_text.h"
 #include "base/clock.h"
+#include "front/forward.h"
+#include "front/request.h"
+#include "front/watching.h"
 #include "http/buffers.h"
-#include "http/forward.h"
 #include "http/parameters.h"
-#include "http/request.h"
 #include "http/respond.h"
-#include "http/watching.h"
 
 #include <inttypes.h>
 #include <stddef.h>

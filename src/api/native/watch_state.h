@@ -6,7 +6,7 @@
 #ifndef TIERKV_API_NATIVE_WATCH_STATE_H
 #define TIERKV_API_NATIVE_WATCH_STATE_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 #include "watch/hub.h"
 
 struct watch_state;

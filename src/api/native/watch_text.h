@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_NATIVE_WATCH_TEXT_H
 #define TIERKV_API_NATIVE_WATCH_TEXT_H
 
-#include "http/page_text.h"
+#include "front/page_text.h"
 
 enum watch_form {
     WATCH_POLL,

@@ -5,8 +5,8 @@
  * on where it was. */
 #include "api/ops/backup.h"
 
-#include "http/caller.h"
-#include "http/forward.h"
+#include "front/caller.h"
+#include "front/forward.h"
 #include "http/parameters.h"
 #include "http/respond.h"
 #include "storage/backups.h"

@@ -1,12 +1,12 @@
 /* See members.h. Runs on the loop's thread; the replica answers later. */
 #include "api/ops/members.h"
 
+#include "front/caller.h"
+#include "front/forward.h"
+#include "front/request.h"
 #include "http/body.h"
-#include "http/caller.h"
-#include "http/forward.h"
-#include "http/guard_body.h"
+#include "http/h2o/guard_body.h"
 #include "http/query.h"
-#include "http/request.h"
 #include "http/respond.h"
 
 #include <inttypes.h>

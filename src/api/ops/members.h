@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_OPS_MEMBERS_H
 #define TIERKV_API_OPS_MEMBERS_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 void join_endpoint(h2o_req_t *req, struct loop *loop);
 /* As /join, but a new member gets no vote. */

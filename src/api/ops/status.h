@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_OPS_STATUS_H
 #define TIERKV_API_OPS_STATUS_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 void status_endpoint(h2o_req_t *req, struct loop *loop);
 void metrics_endpoint(h2o_req_t *req, struct loop *loop);

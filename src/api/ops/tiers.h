@@ -7,7 +7,7 @@
 #ifndef TIERKV_API_OPS_TIERS_H
 #define TIERKV_API_OPS_TIERS_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 void tiers_endpoint(h2o_req_t *req, struct loop *loop);
 void tiers_curve_endpoint(h2o_req_t *req, struct loop *loop);

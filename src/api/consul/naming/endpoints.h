@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_CONSUL_NAMING_ENDPOINTS_H
 #define TIERKV_API_CONSUL_NAMING_ENDPOINTS_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 
 /* Answers the request, now or later. False: the path is none of these, and nothing was sent. */
 bool naming_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);

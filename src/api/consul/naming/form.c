@@ -3,7 +3,7 @@
 
 #include "api/consul/duration.h"
 #include "base/utf8.h"
-#include "http/json_tree.h"
+#include "json/tree.h"
 
 #include <assert.h>
 #include <ctype.h>

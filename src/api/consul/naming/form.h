@@ -6,7 +6,7 @@
 #ifndef TIERKV_API_CONSUL_NAMING_FORM_H
 #define TIERKV_API_CONSUL_NAMING_FORM_H
 
-#include "http/loop.h"
+#include "front/loop.h"
 #include "naming/draft.h"
 
 #include <jansson.h>

@@ -6,8 +6,8 @@
 #include "api/consul/naming/form.h"
 #include "api/consul/naming/memo.h"
 #include "api/consul/poll.h"
+#include "front/topics.h"
 #include "http/parameters.h"
-#include "http/topics.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

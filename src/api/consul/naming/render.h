@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_NAMING_RENDER_H
 #define TIERKV_API_CONSUL_NAMING_RENDER_H
 
-#include "http/text.h"
+#include "base/text.h"
 #include "naming/query.h"
 
 #define RENDER_BYTES_MAX (64u << 20)

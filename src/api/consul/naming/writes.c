@@ -9,7 +9,7 @@
 #include "api/consul/naming/permit.h"
 #include "api/consul/naming/registration.h"
 #include "api/consul/query.h"
-#include "http/caller.h"
+#include "front/caller.h"
 #include "naming/registry.h"
 
 #include <arpa/inet.h>

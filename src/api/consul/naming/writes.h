@@ -3,7 +3,7 @@
 #define TIERKV_API_CONSUL_NAMING_WRITES_H
 
 #include "api/consul/naming/form.h"
-#include "http/request.h"
+#include "front/request.h"
 
 /* The client's IP address: there are no agents, so it names the node of all that the client registers. In
  * the request's pool. */

@@ -1,0 +1,63 @@
+/* Who has sent a request, and whether they may do what it asks. gate.h has found the caller before an
+ * endpoint runs, and has checked the right of the route. The endpoint checks the keys that it touches,
+ * before it looks whether they exist. Runs on the loop's thread. */
+#ifndef TIERKV_FRONT_CALLER_H
+#define TIERKV_FRONT_CALLER_H
+
+#include "base/source.h"
+#include "front/loop.h"
+#include "grants/authorize.h"
+
+struct caller {
+    struct client_identity identity;
+    struct source source;
+};
+
+/* The present grants. Valid until the next call of a function of this file, or of one that answers. */
+const struct grants *loop_grants(struct loop *loop);
+
+/* In the request's pool. */
+const struct caller *caller_of(const h2o_req_t *req);
+
+/* Asks authorize(), and counts a refusal and writes it to the audit trail. */
+enum verdict caller_check(struct loop *loop, const struct caller *caller, unsigned rights,
+                          struct scope scope);
+/* The same for the caller of a request. False: the request was answered, with 401 "unauthenticated" or 403
+ * "forbidden" in the words of its API. */
+bool caller_may(h2o_req_t *req, struct loop *loop, unsigned rights, struct scope scope);
+/* As caller_may(), for joining under this name. A node's certificate holds for each of its names. */
+bool caller_may_join(h2o_req_t *req, struct loop *loop, const char *name);
+/* Sends that answer. */
+void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights);
+/* Without counting: for what a list leaves out. */
+static inline bool caller_has(struct loop *loop, const struct caller *caller, unsigned rights,
+                              struct scope scope)
+{
+    return authorize(loop_grants(loop), &caller->identity, rights, scope) == VERDICT_ALLOWED;
+}
+
+/* The caller on a connection: by a token or a login if `token` has bytes, else by its certificate. */
+void caller_identify(struct connection *connection, h2o_iovec_t token, struct caller *ret_caller);
+
+/* Lets a write name its caller, for the history and the audit trail. False: out of memory. */
+bool caller_sign(struct loop *loop, const struct caller *caller,
+                 struct replica_operation *operation);
+
+/* ---- For the server ---- */
+
+/* A connection remembers its last credentials, so that most requests need no digest. False: these are
+ * others, or they no longer hold. */
+bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
+                   struct caller *ret_caller);
+/* `until_ms` is Unix time. */
+void caller_remember(struct connection *connection, h2o_iovec_t credentials,
+                     const struct client_identity *identity, uint64_t until_ms);
+void caller_forget(struct connection *connection);
+static inline struct connection *connection_of(const h2o_req_t *req)
+{
+    return req->conn->callbacks->get_socket(req->conn)->on_close.data;
+}
+/* Makes caller_of() work. */
+struct caller *caller_new(h2o_req_t *req);
+
+#endif

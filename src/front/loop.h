@@ -1,0 +1,168 @@
+/* One front loop: a thread with an h2o event loop, connections, an inbox for replies, and a reader
+ * of the engine. Only that thread may touch it, except for the members marked "any thread". */
+#ifndef TIERKV_FRONT_LOOP_H
+#define TIERKV_FRONT_LOOP_H
+
+#define H2O_USE_LIBUV 0
+#include <h2o.h>
+#include <h2o/http1.h>
+#include <h2o/http2.h>
+
+#include "base/inbox.h"
+#include "base/listeners.h"
+#include "base/source.h"
+#include "http/h2o/answer_fields.h"
+#include "http/h2o/guard.h"
+#include "http/server.h"
+#include "replica/replica.h"
+#include "tiers/tiers.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+struct access_lane;
+struct grpc_front;
+struct request;
+struct grpc_session;
+struct watching;
+
+struct http_server {
+    struct http_server_options options; /* The loop owns copies of the texts */
+    h2o_globalconf_t config;
+    uint16_t port, etcd_port; /* etcd_port 0: there is none */
+    uint64_t started_ms;
+    _Atomic uint32_t connections;
+    _Atomic uint32_t waiters; /* Requests that wait for changes: watching.h */
+    pthread_mutex_t watching_mutex;
+    int watching_loops;    /* Those that want the feed of changes */
+    struct logins *logins; /* The thread for passwords */
+    struct {               /* For handshake.c */
+        pthread_mutex_t mutex;
+        struct throttle *throttle; /* NULL: there is no limit */
+    } handshakes;
+    size_t n_loops;
+    struct loop *loops;
+};
+
+struct connection {
+    struct loop *loop;
+    h2o_socket_t *socket;
+    struct connection *next, **link;
+    bool surplus;                /* Opened beyond connections_max */
+    bool takes_grpc;             /* It has come to etcd_listen */
+    struct handshake *handshake; /* NULL: it is over, or the port has no TLS */
+    struct tls_socket *tls;      /* NULL: it has no TLS, or not yet */
+    struct source source;
+    bool is_local;                 /* The client is on this machine */
+    struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
+    struct remembered_caller *remembered; /* For caller.c */
+    struct repeated_field *repeated_field;
+    struct guard guard;
+    struct answer_fields answer_fields;
+    bool unknown;                /* Its first bytes have yet to say whether it is gRPC's */
+    struct grpc_session *grpc;   /* NULL: libh2o's */
+    struct websocket *websocket; /* NULL: it has not become one */
+    int lingering_fd; /* For linger.c: a copy of the descriptor, which outlives this one; or -1 */
+    /* For watching.c */
+    bool quiet;        /* The HTTP/1 request waits for changes */
+    size_t part_bytes; /* Of its stream, on the way */
+    /* The rest is for buffers.c, as of its last check. */
+    size_t held_bytes;
+    bool receiving, answering; /* Of at least one request */
+    bool waiting;              /* For an HTTP/1 request */
+    bool cut;                  /* It closes as soon as libh2o notices */
+    uint64_t busy_ms;          /* Since when every check found it receiving or answering; or 0 */
+    uint64_t marked_ms;        /* When the kernel's counters had these values */
+    uint64_t received_mark, taken_mark;
+    bool can_mark;       /* The kernel has such counters */
+    uint64_t waiting_ms; /* Since when it waits, and what had been sent then */
+    size_t written_mark;
+};
+
+struct loop {
+    struct http_server *server;
+    h2o_context_t context;
+    h2o_accept_ctx_t accept;
+    pthread_t thread;
+    bool thread_started;
+    /* One for each address. Those behind the first `n_http_listeners` take gRPC, too. */
+    h2o_socket_t *listeners[2 * LISTENERS_MAX];
+    size_t n_listeners, n_http_listeners;
+    uint64_t accept_again_ms;   /* When to accept connections again after a failure; or 0 */
+    uint64_t accept_warned_ms;  /* Last log line about such a failure */
+    uint64_t surplus_warned_ms; /* Last log line about too many connections */
+    h2o_socket_t *inbox_socket;
+    h2o_socket_t *reader_socket;
+    struct inbox *inbox; /* Replies of the replica */
+    uint64_t replies_us; /* When the current replies were taken from the inbox */
+    h2o_socket_t *passwords_socket;
+    struct inbox *passwords; /* For passwords.c */
+    struct grants *grants;   /* See loop_grants() */
+    struct tiers_reader *reader;
+    struct access_lane *trace; /* NULL: reads are not traced */
+    unsigned reads_begun;      /* May overflow */
+    struct connection *connections;
+    struct {
+        struct lingering *oldest, *newest;
+        size_t n;
+    } lingering;      /* For linger.c */
+    size_t n_waiting; /* Unfinished operations and disk reads, also of vanished requests */
+    struct request *waiting_oldest; /* Waiting requests by age, for the timeout */
+    struct request *waiting_newest;
+    uint64_t look_us; /* When to look next whether their clients are there */
+    struct replica_operation *outgoing_first, *outgoing_last; /* Submitted in this round */
+    struct {                                                  /* For buffers.c */
+        uint64_t check_ms;                                    /* When the next check is due */
+        uint64_t looked_ms;                                   /* Time of the last check */
+        uint64_t held_bytes; /* By all connections, at the last check */
+        uint64_t made_bytes; /* Large answers since the last check */
+        bool refused;        /* An answer found no room since the last check */
+        uint64_t warned_ms;
+    } buffers;
+    struct {                          /* For handshake.c */
+        struct tls_socket_room *room; /* NULL: clients have no TLS */
+        size_t n_waiting;             /* For their turn */
+        uint64_t failure_warned_ms, flood_warned_ms;
+    } handshakes;
+    struct watching *watching;  /* Requests that wait for changes */
+    struct grpc_front *grpc;    /* NULL: there is no listener for it */
+    struct request *spare;      /* For the next GET: most need one only for a moment */
+    struct request *consistent; /* Reads that the next read-index operation will serve */
+    struct {                    /* For every answer; renewed when the view's version changes */
+        uint64_t version;
+        bool known;
+        char leader[256];
+        size_t leader_len;
+        char term[24];
+        size_t term_len;
+        enum replica_role role;
+        bool is_removed; /* This node is no member any more */
+    } view;
+    struct { /* For stale reads; renewed every few milliseconds */
+        uint64_t renewed_ms;
+        uint64_t ms; /* Of the state, at that time */
+    } age;
+    _Atomic bool stopping;        /* Any thread */
+    _Atomic uint64_t drain_until; /* Any thread: monotonic ms */
+};
+
+/* Gives a new connection to libh2o or to gRPC. `is_http2`: ALPN has chosen it. */
+void connection_serve(struct connection *connection, bool is_http2);
+/* Lets the loop watch a descriptor that someone else owns. NULL: there are no more descriptors. */
+h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback);
+/* Updates the loop's view of the replica. */
+void loop_view_renew(struct loop *loop);
+/* See replica_status.state_age_ms. Never less than the true age. Ask before the read. */
+uint64_t loop_state_age_ms(struct loop *loop);
+
+/* Takes over the listening sockets, even if it fails. etcd_listeners: those that take gRPC, too; may be empty */
+int loop_open(struct loop *loop, struct http_server *server, const struct listeners *listeners,
+              const struct listeners *etcd_listeners, char *error_text, size_t error_text_size);
+/* Call this when the thread has ended. Keeps only the inbox, for operations that have yet to
+ * return. */
+void loop_close(struct loop *loop);
+/* Takes the operations that have returned, and frees the inbox. None may return afterwards. */
+void loop_free(struct loop *loop);
+int loop_start(struct loop *loop);
+
+#endif

@@ -1,0 +1,27 @@
+/* Pages of events as text. The text of a page is made once in each form, however many clients get it. One
+ * thread. No I/O. */
+#ifndef TIERKV_FRONT_PAGE_TEXT_H
+#define TIERKV_FRONT_PAGE_TEXT_H
+
+#include "base/text.h"
+#include "watch/hub.h"
+
+struct page_text {
+    unsigned references;
+    size_t n;
+    char *bytes;
+
+    const void *form;
+    struct page_text *next; /* Another form of the same page */
+};
+
+/* The text that the page has in this form, with a reference for the caller. A form is known by its address.
+ * NULL: there is none yet. */
+struct page_text *page_text_find(const struct watch_page *page, const void *form);
+/* Makes one, and takes over the bytes. The page keeps it, too, unless it is NULL. The caller has a reference.
+ * NULL: out of memory. */
+struct page_text *page_text_new(struct watch_page *page, const void *form, struct text *text);
+struct page_text *page_text_retain(const struct page_text *text);
+void page_text_release(struct page_text *text);
+
+#endif

@@ -1,0 +1,602 @@
+/* See request.h. */
+#include "front/request.h"
+
+#include "access_trace/trace.h"
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "front/caller.h"
+#include "front/forward.h"
+#include "http/api.h"
+#include "http/respond.h"
+
+#include <assert.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* A read-index operation, and the reads that wait for it. */
+struct read_batch {
+    struct request *requests;
+};
+
+static void request_unlist(struct request *request)
+{
+    struct loop *loop = request->loop;
+
+    if (!request->listed) {
+        return;
+    }
+    request->listed = false;
+    if (request->older != NULL) {
+        request->older->newer = request->newer;
+    } else {
+        loop->waiting_oldest = request->newer;
+    }
+    if (request->newer != NULL) {
+        request->newer->older = request->older;
+    } else {
+        loop->waiting_newest = request->older;
+    }
+}
+
+static void request_list(struct request *request)
+{
+    struct loop *loop = request->loop;
+
+    request->listed = true;
+    request->older = loop->waiting_newest;
+    request->newer = NULL;
+    if (loop->waiting_newest != NULL) {
+        loop->waiting_newest->newer = request;
+    } else {
+        loop->waiting_oldest = request;
+    }
+    loop->waiting_newest = request;
+}
+
+static void request_release(struct request *request)
+{
+    assert(request->references > 0);
+    if (--request->references > 0) {
+        return;
+    }
+    assert(!request->listed && !request->reading);
+    free(request->change);
+    free(request);
+}
+
+void request_hold(struct request *request)
+{
+    request->references++;
+    request->loop->n_waiting++;
+}
+
+void request_let_go(struct request *request)
+{
+    request->loop->n_waiting--;
+    request_release(request);
+}
+
+void request_leave(struct request *request)
+{
+    if (request->waits) {
+        metrics_add(METRIC_REQUESTS_VANISHED, 1);
+        if (request->vanished != NULL) {
+            request->vanished(request);
+        }
+    }
+    request->waits = false;
+    request->req = NULL;
+    request_unlist(request);
+    if (request->reading) {
+        tiers_reader_cancel(request->loop->reader, &request->read);
+        request->reading = false;
+        request->loop->n_waiting--;
+        assert(request->references > 1); /* The caller still has a reference */
+        request_release(request);
+    }
+    request_release(request);
+}
+
+static void pool_disposed(void *pointer)
+{
+    request_leave(*(struct request **)pointer);
+}
+
+/* If true, no other operation or read may begin. */
+static bool is_full(const struct loop *loop)
+{
+    return loop->n_waiting >= loop->server->options.requests_in_flight_max;
+}
+
+static struct request *request_allocate(struct loop *loop)
+{
+    struct request *request = calloc(1, sizeof(*request));
+
+    if (request != NULL) {
+        request->loop = loop;
+    }
+    return request;
+}
+
+static void request_begin(struct request *request)
+{
+    request->waits = true;
+    request->references = 1;
+    request->outcome_known = true;
+    request->began_us = clock_now_us();
+    request_list(request);
+}
+
+/* Ties the request to its h2o_req_t. From now on it waits. */
+static void request_attach(struct request *request, h2o_req_t *req)
+{
+    struct request **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), pool_disposed);
+
+    *hook = request;
+    request->req = req;
+    request->caller = caller_of(req);
+    request_begin(request);
+}
+
+static void too_many(h2o_req_t *req, struct loop *loop)
+{
+    metrics_add(METRIC_REFUSED_BUSY, 1);
+    respond_unavailable(req, loop, "busy", "too many requests are waiting", OUTCOME_NOT_APPLIED);
+}
+
+static void respond_no_memory(h2o_req_t *req, struct loop *loop)
+{
+    respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+}
+
+struct request *request_new(h2o_req_t *req, struct loop *loop)
+{
+    struct request *request;
+
+    if (is_full(loop)) {
+        too_many(req, loop);
+        return NULL;
+    }
+    request = request_allocate(loop);
+    if (request == NULL) {
+        respond_no_memory(req, loop);
+        return NULL;
+    }
+    request_attach(request, req);
+    return request;
+}
+
+struct request *request_new_call(struct loop *loop, void (*refused)(struct request *, int status),
+                                 int *ret_status)
+{
+    struct request *request = NULL;
+
+    if (is_full(loop)) {
+        metrics_add(METRIC_REFUSED_BUSY, 1);
+        *ret_status = REPLICA_BUSY;
+    } else if ((request = request_allocate(loop)) == NULL) {
+        *ret_status = REPLICA_NO_MEMORY;
+    } else {
+        request->refused = refused;
+        request_begin(request);
+    }
+    return request;
+}
+
+h2o_req_t *request_take(struct request *request)
+{
+    h2o_req_t *req = request->req;
+
+    assert(request->waits);
+    request->waits = false;
+    request->req = NULL;
+    request_unlist(request);
+    return req;
+}
+
+/* ---- Operations ---- */
+
+/* Collects operations. They leave at the end of the loop's round, all at once, so that the Raft
+ * loop wakes only once. */
+static void outgoing_add(struct loop *loop, struct replica_operation *operation)
+{
+    if (loop->outgoing_first == NULL) {
+        loop->outgoing_first = operation;
+    } else {
+        loop->outgoing_last->item.next = &operation->item;
+    }
+    loop->outgoing_last = operation;
+}
+
+void request_outgoing_flush(struct loop *loop)
+{
+    if (loop->outgoing_first != NULL) {
+        replica_send(loop->server->options.replica, loop->outgoing_first, loop->outgoing_last);
+    }
+    loop->outgoing_first = NULL;
+}
+
+static void request_refuse(struct request *request, int status)
+{
+    if (status == REPLICA_BUSY) {
+        metrics_add(METRIC_REFUSED_BUSY, 1);
+    }
+    if (request->refused != NULL) {
+        request_take(request);
+        request->refused(request, status);
+    } else {
+        respond_replica_error(request, status, true);
+    }
+}
+
+int request_try_submit(struct request *request, struct replica_operation *operation,
+                       void (*replied)(struct request *, const struct replica_operation *))
+{
+    operation->owner = request;
+    operation->reply = request->loop->inbox;
+    operation->forward =
+        operation->forward || request->req == NULL || forward_wanted(request->req, request->loop);
+    operation->allowed_by = loop_grants(request->loop)->version + 1;
+    request->replied = replied;
+    request->outcome_known = false;
+    int status = request->caller == NULL || caller_sign(request->loop, request->caller, operation)
+                     ? replica_admit(request->loop->server->options.replica, operation)
+                     : REPLICA_NO_MEMORY;
+    if (status != 0) {
+        replica_operation_free(operation);
+        return status;
+    }
+    outgoing_add(request->loop, operation);
+    request_hold(request);
+    return 0;
+}
+
+void request_submit(struct request *request, struct replica_operation *operation,
+                    void (*replied)(struct request *, const struct replica_operation *))
+{
+    int status =
+        operation != NULL ? request_try_submit(request, operation, replied) : REPLICA_NO_MEMORY;
+
+    if (status != 0) {
+        request_refuse(request, status);
+    }
+}
+
+void request_send_off(struct loop *loop, struct replica_operation *operation)
+{
+    struct request *request = operation != NULL ? request_allocate(loop) : NULL;
+
+    if (request == NULL) {
+        replica_operation_free(operation);
+        return;
+    }
+    operation->owner = request;
+    operation->reply = loop->inbox;
+    if (replica_admit(loop->server->options.replica, operation) != 0) {
+        replica_operation_free(operation);
+        free(request);
+        return;
+    }
+    outgoing_add(loop, operation);
+    request->references = 1;
+    loop->n_waiting++;
+}
+
+void request_submit_consistent(struct request *request,
+                               void (*replied)(struct request *, const struct replica_operation *))
+{
+    request->replied = replied;
+    request_hold(request);
+    request->next = request->loop->consistent;
+    request->loop->consistent = request;
+}
+
+/* Announces the keys of the next reads to the engine, up to its limit. Returns the first read that
+ * is not announced. */
+static const struct request *keys_announce(struct loop *loop, const struct request *request)
+{
+    struct tiers_key keys[TIERS_PREFETCH_MAX];
+    size_t n = 0;
+
+    for (; request != NULL && n < TIERS_PREFETCH_MAX; request = request->next) {
+        if (request->waits) {
+            keys[n++] = (struct tiers_key){.bytes = request->key, .len = request->key_len};
+        }
+    }
+    tiers_prefetch(loop->server->options.tiers, TIERS_SPACE_USER, keys, n);
+    return request;
+}
+
+/* Gives the operation's result to each read of the batch, and frees the batch. */
+static void batch_replied(struct loop *loop, struct read_batch *batch,
+                          const struct replica_operation *operation)
+{
+    struct request *request = batch->requests;
+    const struct request *announced = request;
+
+    free(batch);
+    while (request != NULL) {
+        struct request *next = request->next;
+        if (request == announced && next != NULL && operation->status == 0) {
+            announced = keys_announce(loop, request);
+        }
+        loop->n_waiting--;
+        if (request->waits) {
+            request->replied(request, operation);
+        }
+        request_release(request);
+        request = next;
+    }
+}
+
+void request_consistent_flush(struct loop *loop)
+{
+    struct replica_operation *operation, failed = {.type = REPLICA_READ_INDEX};
+    struct read_batch *batch;
+
+    if (loop->consistent == NULL) {
+        return;
+    }
+    batch = malloc(sizeof(*batch));
+    operation = batch != NULL ? replica_read_index_new() : NULL;
+    if (operation == NULL) {
+        free(batch);
+        return; /* The reads wait for memory, or for their timeout */
+    }
+    batch->requests = loop->consistent;
+    loop->consistent = NULL;
+    operation->owner = batch;
+    operation->allowed_by = loop_grants(loop)->version + 1;
+    operation->reply = loop->inbox;
+    failed.status = replica_admit(loop->server->options.replica, operation);
+    if (failed.status != 0) {
+        replica_operation_free(operation);
+        loop->replies_us = clock_now_us();
+        batch_replied(loop, batch, &failed);
+        return;
+    }
+    outgoing_add(loop, operation);
+}
+
+void request_replies(struct loop *loop)
+{
+    struct inbox_item *item = inbox_take(loop->inbox);
+
+    loop->replies_us = clock_now_us();
+    while (item != NULL) {
+        struct replica_operation *operation = (struct replica_operation *)item;
+        item = item->next;
+        if (operation->type == REPLICA_READ_INDEX) {
+            batch_replied(loop, operation->owner, operation);
+        } else {
+            struct request *request = operation->owner;
+            loop->n_waiting--;
+            if (request->waits) {
+                request->replied(request, operation);
+            }
+            request_release(request);
+        }
+        replica_operation_free(operation);
+    }
+}
+
+/* ---- Reads ---- */
+
+/* Measures one in 17 of the reads that need no disk. The number is a prime, because requests may
+ * come in a regular pattern. */
+#define TIMED_STRIDE 17
+
+static enum metrics_histogram latency_of(const struct loop *loop)
+{
+    static const enum metrics_histogram histograms[] = {
+        [TIERS_TIER_HOT] = METRIC_READ_LATENCY_HOT,
+        [TIERS_TIER_WARM] = METRIC_READ_LATENCY_WARM,
+        [TIERS_TIER_COLD] = METRIC_READ_LATENCY_COLD,
+    };
+
+    return histograms[tiers_reader_tier(loop->reader)];
+}
+
+/* Every read of one key ends here, once, whichever API has asked. A read that failed is no access. */
+static void read_trace(const struct request *request, int status, const struct tiers_record *record)
+{
+    if (status == 0) {
+        access_lane_hit(request->loop->trace, record);
+    } else if (status == TIERS_NOT_FOUND) {
+        access_lane_miss(request->loop->trace, request->key, request->key_len);
+    }
+}
+
+static void request_answer(struct request *request, int status, const struct tiers_record *record)
+{
+    struct loop *loop = request->loop;
+
+    if (request->read_replied != NULL) {
+        request->read_replied(request, status, record);
+        return;
+    }
+    loop->server->options.api->answer_read(request_take(request), loop, &request->query,
+                                           request->head, request->key, request->key_len, status,
+                                           record);
+}
+
+static void read_done(struct tiers_read *read, int status, const struct tiers_record *record)
+{
+    struct request *request = read->owner;
+
+    request->reading = false;
+    request->loop->n_waiting--;
+    if (request->waits) {
+        if (status == 0) {
+            metrics_observe(latency_of(request->loop), clock_now_us() - request->read_us);
+        }
+        if (request->loop->trace != NULL) {
+            read_trace(request, status, record);
+        }
+        request_answer(request, status, record);
+    } else if (record != NULL) {
+        tiers_record_release(record);
+    }
+    request_release(request);
+}
+
+static void began_reading(struct request *request)
+{
+    request->reading = true;
+    request->read_us = clock_now_us();
+    request_hold(request);
+}
+
+static int read_start(struct request *request, const struct tiers_record **ret_record)
+{
+    struct loop *loop = request->loop;
+    bool timed = ++loop->reads_begun % TIMED_STRIDE == 0;
+    uint64_t began_us = timed ? clock_now_us() : 0;
+    int status;
+
+    request->read = (struct tiers_read){.done = read_done, .owner = request};
+    status = tiers_reader_get(loop->reader, TIERS_SPACE_USER, request->key, request->key_len,
+                              &request->read, ret_record);
+    if (timed && status == 0) {
+        metrics_observe_many(latency_of(loop), clock_now_us() - began_us, TIMED_STRIDE);
+    }
+    if (loop->trace != NULL) {
+        read_trace(request, status, *ret_record);
+    }
+    return status;
+}
+
+void request_read(struct request *request)
+{
+    const struct tiers_record *record = NULL;
+    int status = read_start(request, &record);
+
+    if (status == TIERS_PENDING) {
+        began_reading(request);
+    } else {
+        request_answer(request, status, record);
+    }
+}
+
+void request_get(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
+                 const char *key, size_t key_len)
+{
+    const struct tiers_record *record = NULL;
+    struct request *request = loop->spare != NULL ? loop->spare : request_allocate(loop);
+    int status;
+
+    if (request == NULL) {
+        respond_no_memory(req, loop);
+        return;
+    }
+    request->key = key;
+    request->key_len = key_len;
+    loop->spare = request;
+    status = read_start(request, &record);
+    if (status != TIERS_PENDING) {
+        loop->server->options.api->answer_read(req, loop, query, head, key, key_len, status,
+                                               record);
+        return;
+    }
+    /* A read that needs no disk is answered even if too many requests wait. */
+    if (is_full(loop)) {
+        tiers_reader_cancel(loop->reader, &request->read);
+        too_many(req, loop);
+        return;
+    }
+    loop->spare = NULL;
+    request->query = *query;
+    request->head = head;
+    request_attach(request, req);
+    began_reading(request);
+}
+
+/* ---- Timeouts ---- */
+
+#define LOOK_US 1000000
+
+static void give_up(struct request *request, const char *code, int status, const char *message)
+{
+    if (request->refused != NULL) {
+        request_take(request);
+        request->refused(request, status);
+        return;
+    }
+    respond_unavailable(request_take(request), request->loop, code, message,
+                        request->outcome_known ? OUTCOME_NOT_APPLIED : OUTCOME_UNKNOWN);
+}
+
+bool request_client_is_gone(const h2o_req_t *req)
+{
+    struct tcp_info info = {0};
+    socklen_t size = sizeof(info);
+    int fd = h2o_socket_get_fd(req->conn->callbacks->get_socket(req->conn));
+
+    return req->version < 0x200 && getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+           info.tcpi_state != TCP_ESTABLISHED;
+}
+
+/* Ends the requests that must know of it, if their clients are gone. */
+static void vanished_look(struct loop *loop)
+{
+    struct request *request = loop->waiting_oldest, *next;
+
+    for (; request != NULL; request = next) {
+        next = request->newer;
+        if (request->vanished != NULL && request->req != NULL &&
+            request_client_is_gone(request->req)) {
+            metrics_add(METRIC_REQUESTS_VANISHED, 1);
+            request->vanished(request);
+            request->req->http1_is_persistent = 0;
+            give_up(request, "timeout", REPLICA_UNKNOWN,
+                    "the client has ended its side of the connection");
+        }
+    }
+}
+
+/* The cold disk is the likely cause if it hangs. */
+static void time_out(struct request *request)
+{
+    struct replica_status status;
+    char message[REPLICA_COLD_CAUSE_BYTES + 64];
+
+    replica_status(request->loop->server->options.replica, &status);
+    bool hangs = status.cold_disk.state == REPLICA_COLD_HANGS;
+    snprintf(message, sizeof(message), "the request was not answered in time%s%s",
+             hangs ? "; " : "", hangs ? status.cold_disk.cause : "");
+    give_up(request, "timeout",
+            hangs && request->outcome_known ? REPLICA_COLD_DISK : REPLICA_UNKNOWN, message);
+}
+
+void request_expire(struct loop *loop)
+{
+    uint64_t limit = (uint64_t)loop->server->options.request_timeout_ms * 1000;
+    uint64_t now = loop->waiting_oldest != NULL ? clock_now_us() : 0;
+    struct request *request;
+
+    if (now >= loop->look_us) {
+        loop->look_us = now + LOOK_US;
+        vanished_look(loop);
+    }
+    for (request = loop->waiting_oldest; request != NULL && now - request->began_us >= limit;
+         request = loop->waiting_oldest) {
+        if (request->no_timeout) {
+            /* The replica ends this request. It moves to the end of the list, so that it does not
+             * hide younger ones. */
+            request_unlist(request);
+            request->began_us = now;
+            request_list(request);
+            continue;
+        }
+        time_out(request);
+    }
+}
+
+void request_end_all(struct loop *loop)
+{
+    while (loop->waiting_oldest != NULL) {
+        give_up(loop->waiting_oldest, "shutting_down", REPLICA_SHUTDOWN,
+                replica_strerror(REPLICA_SHUTDOWN));
+    }
+}

@@ -1,0 +1,194 @@
+/* See subscriber.h. history_reads.c asks the history. */
+#include "front/subscriber.h"
+
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "front/watching_private.h"
+
+#include <stdlib.h>
+
+static struct hub *hub_of(const struct subscriber *subscriber)
+{
+    return subscriber->loop->watching->hub;
+}
+
+/* The range of a longest key ends with the next key, and so behind a grant of that key. */
+struct scope subscriber_scope(const struct range_keys *keys)
+{
+    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    if (keys->from_len == TIERS_KEY_BYTES_MAX &&
+        h2o_memis(end, range_prefix_end(keys->from, keys->from_len, end), keys->to, keys->to_len)) {
+        return scope_key(keys->from, keys->from_len);
+    }
+    return scope_keys(keys->from, keys->from_len, keys->to, keys->to_len);
+}
+
+int subscriber_check(struct subscriber *subscriber)
+{
+    if (subscriber->until_ms != 0 && clock_wall_ms() >= subscriber->until_ms) {
+        return SUBSCRIBER_UNKNOWN;
+    }
+    const uint64_t version = loop_grants(subscriber->loop)->version + 1;
+    if (subscriber->caller == NULL || subscriber->allowed_version == version) {
+        return 0;
+    }
+    const enum verdict verdict =
+        caller_check(subscriber->loop, subscriber->caller, subscriber->rights,
+                     subscriber_scope(watcher_keys(&subscriber->watcher)));
+    subscriber->allowed_version = verdict == VERDICT_ALLOWED ? version : 0;
+    return verdict == VERDICT_ALLOWED   ? 0
+           : verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
+                                        : SUBSCRIBER_DENIED;
+}
+
+static void delivered(struct watcher *watcher, struct watch_page *page)
+{
+    struct subscriber *subscriber = (struct subscriber *)watcher;
+    const struct watching *watching = subscriber->loop->watching;
+    bool is_told = watching->told == page;
+
+    const int refusal = subscriber_check(subscriber);
+    if (refusal != 0) {
+        watcher_pause(watcher);
+        subscriber->type->failed(subscriber, refusal, 0);
+        return;
+    }
+    if (subscriber->wants_previous && !is_told && !subscriber->plain && former_is_needed(page)) {
+        former_ask(subscriber, page);
+        return;
+    }
+    subscriber->plain = false;
+    metrics_add(METRIC_WATCH_EVENTS, page->n);
+    subscriber->type->deliver(subscriber, page, is_told ? watching->previous : NULL);
+}
+
+static void failed(struct watcher *watcher, int reason, uint64_t oldest)
+{
+    struct subscriber *subscriber = (struct subscriber *)watcher;
+
+    subscriber->type->failed(subscriber, reason, oldest);
+}
+
+bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
+                    const struct subscriber_type *type, const struct range_keys *keys,
+                    uint64_t after)
+{
+    static const struct watcher_type watcher_type = {.deliver = delivered, .failed = failed};
+
+    subscriber->type = type;
+    subscriber->loop = loop;
+    subscriber->allowed_version = 0;
+    watching_subscribe(loop->watching); /* First: the feed must have what follows the position */
+    return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,
+                       after == UINT64_MAX ? subscriber_applied(loop) : after);
+}
+
+void subscriber_remove(struct subscriber *subscriber)
+{
+    if (h2o_linklist_is_linked(&subscriber->former)) {
+        h2o_linklist_unlink(&subscriber->former);
+    }
+    watcher_remove(hub_of(subscriber), &subscriber->watcher);
+    subscriber->loop->watching->idle_ms = clock_now_ms();
+}
+
+void subscriber_ready(struct subscriber *subscriber)
+{
+    if (!h2o_linklist_is_linked(&subscriber->former)) { /* Else the history brings that page */
+        watcher_ready(hub_of(subscriber), &subscriber->watcher);
+    }
+}
+
+void subscriber_refuse(struct subscriber *subscriber, const struct watch_page *page)
+{
+    watcher_restart(hub_of(subscriber), &subscriber->watcher, page->events[0].revision - 1);
+    watcher_pause(&subscriber->watcher);
+}
+
+uint64_t subscriber_revision(const struct subscriber *subscriber)
+{
+    bool current;
+
+    return watcher_position(hub_of(subscriber), &subscriber->watcher, &current);
+}
+
+bool subscriber_has_seen(const struct subscriber *subscriber, uint64_t revision)
+{
+    bool current;
+
+    return watcher_position(hub_of(subscriber), &subscriber->watcher, &current) >= revision ||
+           current;
+}
+
+uint64_t subscriber_applied(const struct loop *loop)
+{
+    struct tiers_position position;
+
+    tiers_position_applied(loop->server->options.tiers, &position);
+    return position.revision;
+}
+
+/* ---- Catching up ---- */
+
+struct catch_up {
+    struct question question; /* First */
+    h2o_linklist_t link;      /* Once the replica has answered */
+    bool (*look)(void *owner, uint64_t revision);
+    void *owner; /* NULL: gone */
+    uint64_t revision;
+};
+
+/* The hub has everything up to the revision of the answer. */
+static void catch_up_answered(struct watching *watching, struct question *question,
+                              const struct replica_operation *operation)
+{
+    struct catch_up *catch_up = (struct catch_up *)question;
+
+    if (catch_up->owner == NULL) {
+        free(catch_up);
+        return;
+    }
+    catch_up->revision = operation->status == 0 ? operation->changes->upto : 0;
+    h2o_linklist_insert(&watching->catch_ups, &catch_up->link);
+}
+
+struct catch_up *catch_up_new(struct loop *loop, bool (*look)(void *owner, uint64_t revision),
+                              void *owner)
+{
+    struct catch_up *catch_up = malloc(sizeof(*catch_up));
+    struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
+
+    if (catch_up != NULL && operation != NULL) {
+        *catch_up =
+            (struct catch_up){.question = {catch_up_answered}, .look = look, .owner = owner};
+        if (watching_ask(loop->watching, operation, &catch_up->question) == 0) {
+            return catch_up;
+        }
+    }
+    free(catch_up);
+    replica_operation_free(operation);
+    return NULL;
+}
+
+void catch_up_cancel(struct catch_up *catch_up)
+{
+    catch_up->owner = NULL;
+    if (h2o_linklist_is_linked(&catch_up->link)) {
+        h2o_linklist_unlink(&catch_up->link);
+        free(catch_up);
+    }
+}
+
+void catch_ups_look(struct watching *watching)
+{
+    h2o_linklist_t *link = watching->catch_ups.next, *next;
+
+    for (; link != &watching->catch_ups; link = next) {
+        struct catch_up *catch_up = H2O_STRUCT_FROM_MEMBER(struct catch_up, link, link);
+        next = link->next;
+        if (catch_up->look(catch_up->owner, catch_up->revision)) {
+            h2o_linklist_unlink(link);
+            free(catch_up);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+/* Requests that wait until a topic of the naming service is touched: see naming/registry.h. They have the
+ * limits and the ends of all waiters (watching.h). Runs on the loop's thread. */
+#ifndef TIERKV_FRONT_TOPICS_H
+#define TIERKV_FRONT_TOPICS_H
+
+#include "front/loop.h"
+#include "grants/grants.h"
+#include "naming/registry.h"
+
+enum topic_end {
+    TOPIC_CHANGED,
+    TOPIC_UNCHANGED, /* The time is over, the client is gone, or the server stops */
+    TOPIC_NO_LEADER,
+};
+
+struct topic_wait {
+    uint32_t topic;
+    uint64_t after;    /* Revision */
+    uint64_t until_ms; /* By clock_now_ms() */
+    /* It is refused once the caller has none of these rights on any name */
+    unsigned rights;
+    enum grant_space space;
+    /* Whether a change of the topic or of the grants concerns the client. If not, it goes on waiting. NULL: every
+     * change of the topic does */
+    bool (*is_news)(void *context);
+    /* Answers the request. Never runs within topic_wait() */
+    void (*ended)(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end);
+    void *context;
+};
+
+/* Copies `wait`. If too many wait, or no leader is known, it answers the request. */
+void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait);
+
+/* ---- For watching.c ---- */
+
+/* Begins as zeros. Only topics.c writes it. */
+struct topics {
+    struct naming_listener listener;
+    h2o_socket_t *socket; /* NULL: closed */
+    size_t n_waiters;
+    h2o_linklist_t waiters[NAMING_GROUPS];
+    h2o_linklist_t due; /* Their group has a new stamp */
+};
+
+/* 0, or -1: no descriptors. */
+int topics_open(struct loop *loop);
+/* In each round. It leaves some waiters for the next one if there are many. */
+void topics_turn(struct loop *loop);
+bool topics_are_due(const struct loop *loop);
+void topics_close(struct loop *loop);
+
+#endif

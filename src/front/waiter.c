@@ -1,0 +1,274 @@
+/* The requests that wait for changes: see watching.h. */
+#include "front/watching.h"
+
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "http/respond.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <sys/socket.h>
+
+/* How long a client may know a later revision than this node has applied. */
+#define AHEAD_MS_MAX 3000
+
+static void waiter_forget(struct waiter *waiter)
+{
+    waiter->req = NULL;
+    waiting_client_end(&waiter->client);
+    if (waiter->watches) {
+        waiter->watches = false;
+        subscriber_remove(&waiter->subscriber);
+    }
+    waiter->connection->quiet = false;
+    if (waiter->counts) {
+        waiting_count(waiter->loop, -1);
+    }
+}
+
+static void waiter_disposed(void *pointer)
+{
+    struct waiter *waiter = pointer;
+
+    if (waiter->req != NULL) {
+        waiter_forget(waiter);
+    }
+    if (waiter->type != NULL && waiter->type->disposed != NULL) {
+        waiter->type->disposed(waiter);
+    }
+}
+
+void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
+{
+    struct connection *connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+    int status = waiting_admit(loop);
+
+    if (status == REPLICA_NO_LEADER) {
+        respond_unavailable(req, loop, "no_leader",
+                            "this node knows no leader, or lags far behind it", OUTCOME_NONE);
+        return NULL;
+    }
+    if (status != 0) {
+        respond_error(req, loop, 429, "too_many_watches",
+                      "too many requests wait for changes (watches_max)", OUTCOME_NONE);
+        return NULL;
+    }
+    struct waiter *waiter = h2o_mem_alloc_shared(&req->pool, bytes, waiter_disposed);
+    memset(waiter, 0, bytes);
+    waiter->req = req;
+    waiter->loop = loop;
+    waiter->connection = connection;
+    waiter->counts = true;
+    connection->quiet = true;
+    waiting_count(loop, 1);
+    return waiter;
+}
+
+/* ---- Changes ---- */
+
+static void delivered(struct subscriber *subscriber, struct watch_page *page,
+                      const struct watch_event *previous)
+{
+    struct waiter *waiter = (struct waiter *)subscriber;
+
+    (void)previous;
+    waiter->type->deliver(waiter, page);
+}
+
+static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
+{
+    struct waiter *waiter = (struct waiter *)subscriber;
+
+    waiter->oldest = oldest;
+    waiter->status = reason;
+    waiter->type->end(waiter, reason == HUB_COMPACTED ? WAITER_COMPACTED
+                              : reason > 0            ? WAITER_DENIED
+                                                      : WAITER_FAILED);
+}
+
+void waiter_ready(struct waiter *waiter)
+{
+    if (waiter->watches) {
+        subscriber_ready(&waiter->subscriber);
+    }
+}
+
+uint64_t waiter_revision(const struct waiter *waiter)
+{
+    return subscriber_revision(&waiter->subscriber);
+}
+
+h2o_req_t *waiter_take(struct waiter *waiter)
+{
+    h2o_req_t *req = waiter->req;
+
+    waiter_forget(waiter);
+    return req;
+}
+
+void waiter_refuse(struct waiter *waiter)
+{
+    struct loop *loop = waiter->loop;
+    const enum verdict verdict =
+        waiter->status == SUBSCRIBER_UNKNOWN ? VERDICT_UNKNOWN : VERDICT_DENIED;
+
+    caller_refuse(waiter_take(waiter), loop, verdict, RIGHT_WATCH);
+}
+
+void waiter_error(const struct waiter *waiter, enum waiter_end end, const char **ret_code,
+                  const char **ret_message)
+{
+    if (end == WAITER_NO_LEADER) {
+        *ret_code = "no_leader";
+        *ret_message = "this node knows no leader, or lags far behind it: changes may be missing";
+    } else if (end == WAITER_DENIED) {
+        *ret_code = waiter->status == SUBSCRIBER_UNKNOWN ? "unauthenticated" : "forbidden";
+        *ret_message = waiter->status == SUBSCRIBER_UNKNOWN
+                           ? "the password, token or login is no longer valid"
+                           : "the right to watch these keys has ended";
+    } else if (end == WAITER_AHEAD) {
+        *ret_code = "not_leader";
+        *ret_message = "this node lacks that revision: ask the leader";
+    } else {
+        *ret_code = waiter->status == REPLICA_BUSY ? "busy" : "history_failed";
+        *ret_message = replica_strerror(waiter->status);
+    }
+}
+
+void waiter_send(struct waiter *waiter, h2o_iovec_t *parts, size_t n)
+{
+    if (waiter->watches) {
+        watcher_pause(&waiter->subscriber.watcher);
+    }
+    waiter->sending = true;
+    waiter->connection->quiet = false;
+    waiter->connection->part_bytes = 0;
+    for (size_t i = 0; i < n; i++) {
+        waiter->connection->part_bytes += parts[i].len;
+    }
+    h2o_send(waiter->req, parts, n, H2O_SEND_STATE_IN_PROGRESS);
+}
+
+void waiter_sent(struct waiter *waiter)
+{
+    waiter->sending = false;
+    waiter->connection->quiet = true;
+    waiter_ready(waiter);
+}
+
+/* ---- The looks of the loop ---- */
+
+/* Whether the client of an HTTP/1 request has ended its side of the connection, or all of it. */
+static bool is_gone(const struct waiter *waiter)
+{
+    struct tcp_info info = {0};
+    socklen_t size = sizeof(info);
+
+    return waiter->req->version < 0x200 &&
+           getsockopt(h2o_socket_get_fd(waiter->connection->socket), IPPROTO_TCP, TCP_INFO, &info,
+                      &size) == 0 &&
+           info.tcpi_state != TCP_ESTABLISHED;
+}
+
+/* Whether its time is over. It may yet get what has changed before. */
+static bool is_over(const struct waiter *waiter, uint64_t now)
+{
+    uint64_t until = waiter->client.until_ms;
+
+    return now >= until &&
+           (!waiter->watches || subscriber_has_seen(&waiter->subscriber, UINT64_MAX) ||
+            now - until >= waiter->loop->server->options.request_timeout_ms);
+}
+
+/* Whether this node still lacks the waiter's revision. Then the node lags behind the one that the client
+ * asked before. Or the revision is from another cluster, or from before the state was restored. Until that
+ * is clear, the waiter's time is not over: an empty answer would send the client back again and again. */
+static bool is_ahead(struct waiter *waiter, uint64_t now)
+{
+    if (!waiter->watches || waiter_revision(waiter) <= subscriber_applied(waiter->loop)) {
+        waiter->ahead_ms = 0;
+        return false;
+    }
+    waiter->ahead_ms = waiter->ahead_ms == 0 ? now : waiter->ahead_ms;
+    return now - waiter->ahead_ms >= AHEAD_MS_MAX;
+}
+
+static void look(struct waiting_client *client, uint64_t now)
+{
+    struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
+
+    const int refusal =
+        waiter->watches && !waiter->sending ? subscriber_check(&waiter->subscriber) : 0;
+
+    if (refusal != 0) {
+        failed(&waiter->subscriber, refusal, 0);
+        return;
+    }
+    if (is_gone(waiter)) {
+        metrics_add(METRIC_REQUESTS_VANISHED, 1);
+        waiter->req->http1_is_persistent = 0;
+        if (!waiter->sending) {
+            waiter->type->end(waiter, WAITER_TIME_OVER);
+            return;
+        }
+        shutdown(h2o_socket_get_fd(waiter->connection->socket), SHUT_RDWR);
+    } else if (!waiter->sending && is_ahead(waiter, now)) {
+        bool leads = replica_is_leader(waiter->loop->server->options.replica);
+        waiter->type->end(waiter, leads ? WAITER_COMPACTED : WAITER_AHEAD);
+        return;
+    } else if (waiter->ahead_ms == 0 && !waiter->sending && is_over(waiter, now)) {
+        waiter->type->end(waiter, WAITER_TIME_OVER);
+        return;
+    }
+    if (waiter->type->look != NULL) {
+        waiter->type->look(waiter, now);
+    }
+}
+
+static bool end(struct waiting_client *client, enum waiter_end end)
+{
+    struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
+
+    if (waiter->sending) {
+        return false; /* Its part comes first */
+    }
+    waiter->type->end(waiter, end);
+    return true;
+}
+
+static const struct waiting_client_type client_type = {look, end};
+
+bool waiter_begin(struct waiter *waiter, const struct waiter_type *type,
+                  const struct range_keys *keys, uint64_t after, uint64_t wait_ms)
+{
+    static const struct subscriber_type subscriber_type = {delivered, failed};
+
+    waiter->type = type;
+    waiter->subscriber.caller = waiter->filters ? NULL : caller_of(waiter->req);
+    waiter->subscriber.rights = RIGHT_WATCH;
+    if (!subscriber_add(&waiter->subscriber, waiter->loop, &subscriber_type, keys, after)) {
+        respond_unavailable(waiter_take(waiter), waiter->loop, "out_of_memory", "out of memory",
+                            OUTCOME_NONE);
+        return false;
+    }
+    waiter->watches = true;
+    waiting_client_begin(waiter->loop, &waiter->client, &client_type,
+                         wait_ms == UINT64_MAX ? UINT64_MAX : clock_now_ms() + wait_ms);
+    return true;
+}
+
+void waiter_begin_without_keys(struct waiter *waiter, const struct waiter_type *type,
+                               uint64_t until_ms)
+{
+    waiter->type = type;
+    waiting_client_begin(waiter->loop, &waiter->client, &client_type, until_ms);
+}
+
+void waiter_begin_stream(struct waiter *waiter, const struct waiter_type *type)
+{
+    waiter->type = type;
+    waiter->counts = false;
+    waiting_count(waiter->loop, -1);
+    waiting_client_begin(waiter->loop, &waiter->client, &client_type, UINT64_MAX);
+}
