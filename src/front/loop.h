@@ -8,6 +8,7 @@
 #include <h2o/http1.h>
 #include <h2o/http2.h>
 
+#include "base/budget.h"
 #include "base/inbox.h"
 #include "base/listeners.h"
 #include "base/source.h"
@@ -31,6 +32,7 @@ struct http_server {
     h2o_globalconf_t config;
     uint16_t port, etcd_port; /* etcd_port 0: there is none */
     uint64_t started_ms;
+    struct budget *budget; /* Of buffers_bytes_max */
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: watching.h */
     pthread_mutex_t watching_mutex;

@@ -286,6 +286,11 @@ int http_server_start(const struct http_server_options *options, struct http_ser
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
+    server->budget = budget_new(options->buffers_bytes_max);
+    if (server->budget == NULL) {
+        snprintf(error_text, error_text_size, "out of memory");
+        goto fail;
+    }
     if (open_loops(server, error_text, error_text_size) != 0) {
         goto fail;
     }
@@ -332,6 +337,7 @@ void http_server_free(struct http_server *server)
         loop_free(&server->loops[i]);
     }
     pthread_mutex_destroy(&server->watching_mutex);
+    budget_free(server->budget);
     handshakes_close(server);
     h2o_config_dispose(&server->config);
     free(server->loops);

@@ -1,0 +1,65 @@
+/* See blob.h. */
+#include "base/blob.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+struct blob *blob_new(struct account *account)
+{
+    struct blob *blob = malloc(sizeof(*blob));
+
+    if (blob != NULL) {
+        *blob = (struct blob){.references = 1, .account = account, .budget = account->budget};
+    }
+    return blob;
+}
+
+bool blob_add(struct blob *blob, struct text *text)
+{
+    const struct text taken = *text;
+    struct blob_part *parts = NULL;
+
+    assert(blob->account != NULL);
+    *text = (struct text){0};
+    if (taken.failed || taken.n == 0 || !account_reserve(blob->account, taken.n) ||
+        (parts = realloc(blob->parts, (blob->n_parts + 1) * sizeof(*parts))) == NULL) {
+        free(taken.bytes);
+        return !taken.failed && taken.n == 0;
+    }
+    (void)account_take(blob->account, taken.n);
+    char *fitted = realloc(taken.bytes, taken.n);
+    blob->parts = parts;
+    parts[blob->n_parts++] = (struct blob_part){fitted != NULL ? fitted : taken.bytes, taken.n};
+    blob->bytes += taken.n;
+    return true;
+}
+
+void blob_complete(struct blob *blob)
+{
+    account_pass(blob->account, blob->bytes);
+    blob->account = NULL;
+}
+
+struct blob *blob_retain(struct blob *blob)
+{
+    assert(blob->account == NULL);
+    blob->references++;
+    return blob;
+}
+
+void blob_release(struct blob *blob)
+{
+    if (blob == NULL || --blob->references > 0) {
+        return;
+    }
+    for (size_t i = 0; i < blob->n_parts; i++) {
+        free(blob->parts[i].bytes);
+    }
+    if (blob->account != NULL) {
+        account_give(blob->account, blob->bytes);
+    } else if (blob->budget != NULL) {
+        budget_give(blob->budget, blob->bytes);
+    }
+    free(blob->parts);
+    free(blob);
+}
