@@ -1,24 +1,28 @@
-# The libraries that others link: made from the objects of one module each, with no names visible but those
+# The libraries that others link: made from the objects of their modules, with no names visible but those
 # that begin with the library's prefix, and installed with files for pkg-config and for find_package.
 
-# tierkv_public_library(NAME MODULE PREFIX LIBRARY...): tierkv::NAME, the file libPREFIX, from the module's
-# objects. LIBRARY... is what those need. Our own programs and tests link the module itself.
-function(tierkv_public_library name module prefix)
+# tierkv_public_library(NAME MODULES PREFIX LIBRARY...): tierkv::NAME, the file libPREFIX, from the modules'
+# objects. LIBRARY... is what those need. Our own programs and tests link the modules themselves.
+function(tierkv_public_library name modules prefix)
   set(target tierkv_lib${prefix})
   # The final link of a program may optimise across files, but not what has to become one object here.
-  target_compile_options(${module} PRIVATE -fno-lto)
-  set_target_properties(${module} PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)
+  set(objects)
+  foreach(module ${modules})
+    target_compile_options(${module} PRIVATE -fno-lto)
+    set_target_properties(${module} PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)
+    list(APPEND objects $<TARGET_OBJECTS:${module}>)
+  endforeach()
   if(BUILD_SHARED_LIBS)
     set(exports ${CMAKE_CURRENT_BINARY_DIR}/${prefix}.exports)
     file(CONFIGURE OUTPUT ${exports} CONTENT "{ global: @prefix@_*; local: *; };\n" @ONLY)
-    add_library(${target} SHARED $<TARGET_OBJECTS:${module}>)
+    add_library(${target} SHARED ${objects})
     target_link_options(${target} PRIVATE LINKER:--version-script=${exports} LINKER:-Bsymbolic-functions
                         LINKER:--no-undefined)
     set_target_properties(${target} PROPERTIES LINK_DEPENDS ${exports})
   else()
-    tierkv_single_object(${module} ${prefix} object)
+    tierkv_single_object("${modules}" "${objects}" ${prefix} object)
     add_library(${target} STATIC ${object})
-    add_dependencies(${target} ${module})
+    add_dependencies(${target} ${modules})
   endif()
   add_library(tierkv::${name} ALIAS ${target})
   target_link_libraries(${target} PRIVATE ${ARGN})
@@ -33,16 +37,15 @@ function(tierkv_public_library name module prefix)
   endif()
 endfunction()
 
-# All objects of a module linked into one, in which names without the prefix are local.
-function(tierkv_single_object module prefix ret_object)
+# All objects of the modules linked into one, in which names without the prefix are local.
+function(tierkv_single_object modules objects prefix ret_object)
   set(object ${CMAKE_CURRENT_BINARY_DIR}/lib${prefix}.o)
   separate_arguments(flags NATIVE_COMMAND "${CMAKE_C_FLAGS}")
   add_custom_command(
     OUTPUT ${object}
-    COMMAND ${CMAKE_C_COMPILER} ${flags} -fno-lto -fno-sanitize=all -nostdlib -r -o ${object}
-            $<TARGET_OBJECTS:${module}>
+    COMMAND ${CMAKE_C_COMPILER} ${flags} -fno-lto -fno-sanitize=all -nostdlib -r -o ${object} ${objects}
     COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=${prefix}_* ${object}
-    DEPENDS ${module} $<TARGET_OBJECTS:${module}>
+    DEPENDS ${modules} ${objects}
     COMMENT "Linking the objects of lib${prefix} into one"
     COMMAND_EXPAND_LISTS VERBATIM)
   set_source_files_properties(${object} PROPERTIES EXTERNAL_OBJECT ON GENERATED ON)

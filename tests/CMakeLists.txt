@@ -64,6 +64,7 @@ set(libs_client tierkv_client PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
 set(libs_bench benchlib PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 # State transfer's end is seen with the engine.
 set(libs_node tierkv_node tierkv_replica ${libs_tiers})
+set(libs_common tierkv_common)
 set(libs_base tierkv_base)
 set(libs_backup tierkv_backup)
 set(libs_storage tierkv_storage)

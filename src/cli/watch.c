@@ -6,7 +6,7 @@
 #include "cli/rows.h"
 #include "cli/screen.h"
 
-#include "client/base64.h"
+#include "common/base64.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -37,7 +37,7 @@ static void environment_set(const struct tierkv_row *row, const char *event)
         setenv("TIERKV_KEY", row->key, 1);
         return;
     }
-    char *coded = base64_encode(row->key, row->key_len);
+    char *coded = base64_string(row->key, row->key_len);
     if (coded != NULL) {
         setenv("TIERKV_KEY_BASE64", coded, 1);
     }

@@ -1,7 +1,7 @@
 /* See credentials.h. */
 #include "client/credentials.h"
 
-#include "client/base64.h"
+#include "common/base64.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +62,7 @@ static char *authorization_make(const struct tierkv_security *security)
     if (asprintf(&pair, "%s:%s", security->user, security->password) < 0) {
         return NULL;
     }
-    char *coded = base64_encode(pair, strlen(pair));
+    char *coded = base64_string(pair, strlen(pair));
     if (coded != NULL && asprintf(&line, "Authorization: Basic %s", coded) < 0) {
         line = NULL;
     }

@@ -1,7 +1,7 @@
 /* See row.h. */
 #include "client/row.h"
 
-#include "client/base64.h"
+#include "common/base64.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -132,7 +132,7 @@ bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n
         return json_object_set_new(object, name, text) == 0;
     }
     snprintf(coded_name, sizeof(coded_name), "%s_base64", name);
-    char *coded = base64_encode(bytes, n);
+    char *coded = base64_string(bytes, n);
     bool good = coded != NULL && json_object_set_new(object, coded_name, json_string(coded)) == 0;
     free(coded);
     return good;

@@ -1,9 +1,9 @@
 /* See gate.h. */
 #include "http/gate.h"
 
+#include "common/base64.h"
 #include "front/passwords.h"
 #include "http/api.h"
-#include "http/base64.h"
 #include "http/respond.h"
 #include "security/audit.h"
 

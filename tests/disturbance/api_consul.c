@@ -1,5 +1,5 @@
 /* The operations of store.h by Consul's API. A lease is a session, and a watch is a blocking query. */
-#include "client/base64.h"
+#include "common/base64.h"
 #include "disturbance/store.h"
 #include "lib/test.h"
 
@@ -61,7 +61,7 @@ static enum outcome transact(struct client *client, const struct change *changes
     json_t *operations = json_array();
 
     for (const struct change *change = changes; change < changes + n; change++) {
-        char *value = base64_encode(change->value, strlen(change->value));
+        char *value = base64_string(change->value, strlen(change->value));
         if (change->condition == CONDITION_LOCK) {
             json_array_append_new(operations,
                                   json_pack("{s{ssssss}}", "KV", "Verb", "check-session", "Key",

@@ -2,7 +2,7 @@
 #include "disturbance/etcd_message.h"
 
 #include "base/clock.h"
-#include "client/base64.h"
+#include "common/base64.h"
 #include "lib/etcd_ask.h"
 #include "lib/test.h"
 

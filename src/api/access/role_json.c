@@ -1,7 +1,7 @@
 /* See role_json.h. */
 #include "api/access/role_json.h"
 
-#include "http/base64.h"
+#include "common/base64.h"
 #include "security/grant_json.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "api/consul/txn_ops.h"
 
 #include "api/consul/session_id.h"
-#include "http/base64.h"
+#include "common/base64.h"
 #include "tiers/tiers.h"
 #include "json/body_list.h"
 

@@ -1,7 +1,7 @@
 /* See json_read.h. */
 #include "api/etcd/json_read.h"
 
-#include "http/base64.h"
+#include "common/base64.h"
 #include "replica/replica.h"
 #include "json/tree.h"
 

@@ -1,7 +1,7 @@
 /* See txn_body.h. */
 #include "api/native/txn_body.h"
 
-#include "http/base64.h"
+#include "common/base64.h"
 #include "http/body.h"
 #include "tiers/tiers.h"
 #include "json/body_fault.h"

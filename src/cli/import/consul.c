@@ -7,9 +7,9 @@
 #include "cli/import/source.h"
 #include "cli/rows.h"
 
-#include "client/base64.h"
 #include "client/endpoint.h"
 #include "client/row.h"
+#include "common/base64.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 #include "cli/import/patience.h"
 #include "cli/rows.h"
 
-#include "client/base64.h"
 #include "client/row.h"
+#include "common/base64.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
  * are. */
 #include "cli/import/etcd.h"
 
-#include "client/base64.h"
 #include "client/row.h"
+#include "common/base64.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ static char *range_end_make(const struct source *source)
         n--;
     }
     if (n == 0) {
-        return base64_encode("", 1);
+        return base64_string("", 1);
     }
     char *end = malloc(n);
     if (end == NULL) {
@@ -30,7 +30,7 @@ static char *range_end_make(const struct source *source)
     }
     memcpy(end, source->prefix, n);
     end[n - 1] = (char)(end[n - 1] + 1);
-    char *text = base64_encode(end, n);
+    char *text = base64_string(end, n);
     free(end);
     return text;
 }
@@ -48,7 +48,7 @@ static enum source_status next_set(struct etcd *etcd, const json_t *keys)
     enum source_status status =
         etcd_row_read(etcd, json_array_get(keys, json_array_size(keys) - 1), &last);
     if (status == SOURCE_OK) {
-        etcd->next = base64_encode(last.key, last.key_len + 1); /* A NUL follows the key */
+        etcd->next = base64_string(last.key, last.key_len + 1); /* A NUL follows the key */
         status = etcd->next != NULL ? SOURCE_OK
                                     : source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
     }
@@ -103,7 +103,7 @@ static enum source_status page_read(struct etcd *etcd)
 /* Asks for a key that the user may read. */
 enum source_status etcd_head_read(struct source *source)
 {
-    char *key = base64_encode(source->prefix, source->prefix_len + 1), *body = NULL;
+    char *key = base64_string(source->prefix, source->prefix_len + 1), *body = NULL;
     int n = key != NULL ? asprintf(&body, "{\"key\":\"%s\",\"count_only\":true}", key) : -1;
     free(key);
     if (n < 0) {
@@ -129,7 +129,7 @@ enum source_status etcd_scan(struct source *source)
     etcd->page = NULL;
     free(etcd->next);
     free(etcd->range_end);
-    etcd->next = base64_encode(source->prefix, source->prefix_len > 0 ? source->prefix_len : 1);
+    etcd->next = base64_string(source->prefix, source->prefix_len > 0 ? source->prefix_len : 1);
     etcd->range_end = range_end_make(source);
     etcd->limit = LIMIT_FIRST;
     source->revision = 0;

@@ -2,8 +2,8 @@
  * told, at another endpoint. */
 #include "cli/import/etcd.h"
 
-#include "client/base64.h"
 #include "client/row.h"
+#include "common/base64.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@ void etcd_rows_free(struct etcd *etcd)
 static enum source_status watch_begin(struct etcd *etcd)
 {
     const struct source *source = &etcd->source;
-    char *key = base64_encode(source->prefix, source->prefix_len > 0 ? source->prefix_len : 1);
+    char *key = base64_string(source->prefix, source->prefix_len > 0 ? source->prefix_len : 1);
     char *body = NULL;
     if (key == NULL ||
         asprintf(&body,
