@@ -68,6 +68,8 @@ struct connection {
     /* For watching.c */
     bool quiet;        /* The HTTP/1 request waits for changes */
     size_t part_bytes; /* Of its stream, on the way */
+    size_t
+        pinned_bytes; /* Of the blobs that its responses keep. Blobs count in the budget themselves */
     /* The rest is for buffers.c, as of its last check. */
     size_t held_bytes;
     bool receiving, answering; /* Of at least one request */

@@ -8,7 +8,7 @@
 #ifndef TIERKV_GRPC_CALL_H
 #define TIERKV_GRPC_CALL_H
 
-#include "base/text.h"
+#include "base/blob.h"
 #include "front/caller.h"
 
 /* The codes that this server uses. */
@@ -67,6 +67,9 @@ struct grpc_api {
 /* Append the message to the text between these two calls. A text that has failed (out of memory) ends the
  * call. */
 struct text *grpc_message_begin(struct grpc_call *call);
+/* Puts the blob at the present end of the text, without a copy. The call keeps a reference until the bytes have
+ * left. At most once, and only in a unary call. */
+void grpc_message_add_blob(struct grpc_call *call, struct blob *blob);
 void grpc_message_end(struct grpc_call *call);
 /* Whether the client has taken enough of what was sent before. If not, the endpoint of a stream sends nothing
  * more, and goes on in `sent`. */

@@ -87,11 +87,8 @@ static int on_send_data(nghttp2_session *http2, nghttp2_frame *frame, const uint
         return NGHTTP2_ERR_WOULDBLOCK;
     }
     memcpy(out, head, 9);
-    if (n > 0) {
-        memcpy(out + 9, stream->out.bytes + stream->taken, n);
-    }
     front->output.n += 9 + n;
-    grpc_stream_take(stream, n);
+    grpc_stream_take(stream, out + 9, n);
     return 0;
 }
 

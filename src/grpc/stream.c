@@ -69,11 +69,21 @@ static void stream_free(struct grpc_stream *stream)
     free(stream);
 }
 
+static void inset_drop(struct grpc_stream *stream)
+{
+    if (stream->inset.blob != NULL) {
+        stream->session->connection->pinned_bytes -= stream->inset.blob->bytes;
+        blob_release(stream->inset.blob);
+        memset(&stream->inset, 0, sizeof(stream->inset));
+    }
+}
+
 static void stream_release(struct grpc_stream *stream)
 {
     struct grpc_front *front = stream->session->front;
     const unsigned class = stream->spare_class;
 
+    inset_drop(stream);
     free(stream->reason.bytes);
     if (class >= SPARE_CLASSES || front->n_spares == SPARES_MAX) {
         stream_free(stream);
@@ -136,7 +146,7 @@ static void stream_ready(struct grpc_stream *stream)
 
 size_t grpc_stream_unsent(const struct grpc_stream *stream)
 {
-    return stream->message_at - stream->taken;
+    return stream->message_at - stream->taken + stream->inset.unsent;
 }
 
 struct text *grpc_message_begin(struct grpc_call *call)
@@ -160,6 +170,18 @@ struct text *grpc_message_begin(struct grpc_call *call)
     return out;
 }
 
+void grpc_message_add_blob(struct grpc_call *call, struct blob *blob)
+{
+    struct grpc_stream *stream = stream_of(call);
+
+    assert(call->method->unary && stream->inset.blob == NULL);
+    if (!stream->ended && blob->bytes > 0) {
+        stream->inset.blob = blob_retain(blob);
+        stream->inset.at = stream->out.n;
+        stream->session->connection->pinned_bytes += blob->bytes;
+    }
+}
+
 void grpc_message_end(struct grpc_call *call)
 {
     struct grpc_stream *stream = stream_of(call);
@@ -168,14 +190,17 @@ void grpc_message_end(struct grpc_call *call)
     if (stream->ended) {
         return;
     }
-    if (out->failed || out->n - stream->message_at - ENVELOPE_HEAD_BYTES > UINT32_MAX) {
+    const size_t inset_bytes = stream->inset.blob != NULL ? stream->inset.blob->bytes : 0;
+    const size_t length = out->n - stream->message_at - ENVELOPE_HEAD_BYTES + inset_bytes;
+    if (out->failed || length > UINT32_MAX) {
+        inset_drop(stream);
         out->n = stream->message_at;
         out->failed = false;
         grpc_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory");
         return;
     }
-    envelope_head_write(out->bytes + stream->message_at,
-                        out->n - stream->message_at - ENVELOPE_HEAD_BYTES);
+    envelope_head_write(out->bytes + stream->message_at, length);
+    stream->inset.unsent = inset_bytes;
     if (!call->method->unary) {
         buffers_stream_count(call->loop, out->n - stream->message_at);
     }
@@ -512,11 +537,42 @@ void grpc_stream_time_over(struct deadline *deadline)
 
 /* ---- The answer's way to nghttp2 ---- */
 
-void grpc_stream_take(struct grpc_stream *stream, size_t n)
+/* Each of these two returns how many bytes it has moved, at most `n`. */
+static size_t inset_take(struct grpc_stream *stream, uint8_t *out, size_t n)
 {
+    const struct blob_part *part = &stream->inset.blob->parts[stream->inset.part];
+    const size_t left = part->n - stream->inset.part_taken;
+
+    n = n < left ? n : left;
+    memcpy(out, part->bytes + stream->inset.part_taken, n);
+    stream->inset.part += n == left;
+    stream->inset.part_taken = n == left ? 0 : stream->inset.part_taken + n;
+    stream->inset.unsent -= n;
+    if (stream->inset.unsent == 0) {
+        inset_drop(stream);
+    }
+    return n;
+}
+
+static size_t text_take(struct grpc_stream *stream, uint8_t *out, size_t n)
+{
+    const size_t end = stream->inset.unsent > 0 ? stream->inset.at : stream->message_at;
+
+    n = n < end - stream->taken ? n : end - stream->taken;
+    memcpy(out, stream->out.bytes + stream->taken, n);
     stream->taken += n;
-    assert(stream->taken <= stream->message_at);
-    if (stream->taken == stream->out.n) {
+    return n;
+}
+
+void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n)
+{
+    assert(n <= grpc_stream_unsent(stream));
+    for (size_t at = 0; at < n;) {
+        at += stream->inset.unsent > 0 && stream->taken == stream->inset.at
+                  ? inset_take(stream, out + at, n - at)
+                  : text_take(stream, out + at, n - at);
+    }
+    if (stream->taken == stream->out.n && stream->inset.blob == NULL) {
         text_empty(&stream->out);
         stream->taken = stream->message_at = 0;
     }

@@ -17,8 +17,13 @@ struct grpc_stream {
     unsigned spare_class;
     struct envelope in;
     struct text out;
-    size_t taken;      /* By nghttp2, from `out` */
-    size_t message_at; /* Where the whole messages end, and the endpoint's next one begins */
+    size_t taken;          /* By nghttp2, from `out` */
+    size_t message_at;     /* Where the whole messages end, and the endpoint's next one begins */
+    struct {               /* It stands in the message, but not in `out` */
+        struct blob *blob; /* NULL: there is none, or it has left */
+        size_t at;         /* In `out` */
+        size_t part, part_taken, unsent;
+    } inset;
     size_t counted_held, counted_unsent;
     uint64_t began_us;         /* Of the endpoint's work on a unary call; or 0 */
     uint64_t admitted_version; /* Of the grants */
@@ -51,8 +56,8 @@ void grpc_stream_close(struct grpc_stream *stream);
 void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n);
 /* The client sends no more. */
 void grpc_stream_finish(struct grpc_stream *stream);
-/* nghttp2 has taken so many bytes more. */
-void grpc_stream_take(struct grpc_stream *stream, size_t n);
+/* Moves the next `n` unsent bytes to `out`. */
+void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n);
 size_t grpc_stream_unsent(const struct grpc_stream *stream);
 void grpc_stream_time_over(struct deadline *deadline);
 void grpc_stream_spares_free(struct grpc_front *front);

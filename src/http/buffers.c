@@ -12,6 +12,7 @@
 
 #include <h2o/http2_internal.h>
 
+#include <assert.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <stddef.h>
@@ -55,12 +56,12 @@ static struct held held_http2(h2o_req_t *req)
     if (stream->_req_body != NULL) {
         held.bytes += stream->_req_body->size;
     }
+    if (req->res.status != 0 && req->res.content_length != SIZE_MAX) {
+        held.bytes += req->res.content_length; /* The part that has left is freed with the rest */
+        return held;
+    }
     for (size_t i = 0; i < stream->_data.size; i++) {
         held.bytes += stream->_data.entries[i].len;
-    }
-    /* An answer that is made in parts keeps its value until the end. */
-    if (stream->_pull_cb != NULL && stream->_data.size > 0) {
-        held.bytes += req->res.content_length;
     }
     return held;
 }
@@ -75,7 +76,7 @@ static struct held held_http1(const h2o_req_t *req, const h2o_socket_t *socket)
                         .answering = handled && req->res.status != 0 && !connection->quiet,
                         .waiting = !handled && socket->input->size == 0};
 
-    if (held.answering && req->res.content_length != SIZE_MAX) {
+    if (req->res.status != 0 && req->res.content_length != SIZE_MAX) {
         held.bytes += req->res.content_length;
     } else if (held.answering) {
         held.bytes += connection->part_bytes;
@@ -229,7 +230,8 @@ static struct connection *largest(const struct loop *loop, bool slow, uint64_t n
             (slow && (!connection->answering || now - connection->busy_ms < PRESSED_WAIT_MS))) {
             continue;
         }
-        if (found == NULL || connection->held_bytes > found->held_bytes) {
+        if (found == NULL || connection->held_bytes + (slow ? connection->pinned_bytes : 0) >
+                                 found->held_bytes + (slow ? found->pinned_bytes : 0)) {
             found = connection;
         }
     }
@@ -280,6 +282,10 @@ static void connections_look(struct loop *loop, uint64_t now)
     look_at_frames(&loop->context);
     loop->buffers.held_bytes = 0;
     for (connection = loop->connections; connection != NULL; connection = connection->next) {
+        if (connection->grpc == NULL) {
+            assert(connection->held_bytes >= connection->pinned_bytes);
+            connection->held_bytes -= connection->pinned_bytes;
+        }
         loop->buffers.held_bytes += connection->cut ? 0 : connection->held_bytes;
     }
     loop->buffers.made_bytes = 0;

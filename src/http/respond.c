@@ -96,14 +96,68 @@ void respond_stream(h2o_req_t *req, h2o_generator_t *generator)
     h2o_start_response(req, generator);
 }
 
+static h2o_generator_t whole_body;
+
 void respond_body(h2o_req_t *req, const char *body, size_t n, bool head)
 {
-    static h2o_generator_t generator;
     h2o_iovec_t piece = {.base = (char *)(uintptr_t)body, .len = n};
 
     req->res.content_length = n;
-    h2o_start_response(req, &generator);
+    h2o_start_response(req, &whole_body);
     h2o_send(req, &piece, head || n == 0 ? 0 : 1, H2O_SEND_STATE_FINAL);
+}
+
+/* A response's reference to its blob. libh2o frees a request before it closes the connection. */
+struct pin {
+    struct connection *connection;
+    struct blob *blob;
+    h2o_iovec_t pieces[]; /* The two short texts follow */
+};
+
+static void pin_disposed(void *pointer)
+{
+    const struct pin *pin = pointer;
+
+    pin->connection->pinned_bytes -= pin->blob->bytes;
+    blob_release(pin->blob);
+}
+
+static h2o_iovec_t piece_copy(char *to, h2o_iovec_t piece)
+{
+    return h2o_iovec_init(memcpy(to, piece.base, piece.len), piece.len);
+}
+
+/* One send is enough for any size. HTTP/2 and tls_socket.c copy only what the kernel takes next. */
+void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
+                  h2o_iovec_t after, bool head)
+{
+    const size_t bytes = before.len + blob->bytes + after.len;
+    const size_t pieces_bytes = (blob->n_parts + 2) * sizeof(h2o_iovec_t);
+    size_t n = 0;
+
+    (void)loop;
+    if (head || bytes == 0) {
+        respond_body(req, NULL, bytes, true);
+        return;
+    }
+    struct pin *pin = h2o_mem_alloc_shared(
+        &req->pool, sizeof(*pin) + pieces_bytes + before.len + after.len, pin_disposed);
+    char *texts = (char *)pin->pieces + pieces_bytes;
+    pin->connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+    pin->connection->pinned_bytes += blob->bytes;
+    pin->blob = blob_retain(blob);
+    if (before.len > 0) {
+        pin->pieces[n++] = piece_copy(texts, before);
+    }
+    for (size_t i = 0; i < blob->n_parts; i++) {
+        pin->pieces[n++] = h2o_iovec_init(blob->parts[i].bytes, blob->parts[i].n);
+    }
+    if (after.len > 0) {
+        pin->pieces[n++] = piece_copy(texts + before.len, after);
+    }
+    req->res.content_length = bytes;
+    h2o_start_response(req, &whole_body);
+    h2o_send(req, pin->pieces, n, H2O_SEND_STATE_FINAL);
 }
 
 static bool is_head(const h2o_req_t *req)

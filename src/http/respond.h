@@ -3,6 +3,7 @@
 #ifndef TIERKV_HTTP_RESPOND_H
 #define TIERKV_HTTP_RESPOND_H
 
+#include "base/blob.h"
 #include "front/request.h"
 
 #include <jansson.h>
@@ -35,6 +36,10 @@ void respond_replica_error(struct request *request, int error, bool write);
 void respond_stream(h2o_req_t *req, h2o_generator_t *generator);
 /* Sends a body that lives as long as the request's pool; NULL if there is none (HEAD). */
 void respond_body(h2o_req_t *req, const char *body, size_t n, bool head);
+/* Sends `before`, the blob and `after` as one body. The two short texts are copied. The blob is not: the
+ * response keeps a reference until its bytes have left or the client is gone. */
+void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
+                  h2o_iovec_t after, bool head);
 
 /* Why a read of the engine has failed with this TIERS_ code, if a disk is the cause. Else NULL. The text
  * is in the request's pool. */

@@ -49,6 +49,30 @@ static void echo(struct grpc_call *call, const void *bytes, size_t n)
     }
 }
 
+/* Echoes all but the first and the last byte from a blob. */
+static void echo_by_blob(struct grpc_call *call, const void *bytes, size_t n)
+{
+    enum { PART_BYTES = 7001 };
+    struct account account = {.budget = call->loop->server->budget, .forces = true};
+    struct blob *blob = blob_new(&account);
+    const char *text = bytes;
+
+    for (size_t at = 1; at < n - 1; at += PART_BYTES) {
+        struct text part = {0};
+        text_add(&part, text + at, n - 1 - at < PART_BYTES ? n - 1 - at : PART_BYTES);
+        blob_add(blob, &part);
+    }
+    blob_complete(blob);
+    account_settle(&account);
+    struct text *message = grpc_message_begin(call);
+    text_add(message, text, 1);
+    grpc_message_add_blob(call, blob);
+    blob_release(blob);
+    text_add(message, text + n - 1, 1);
+    grpc_message_end(call);
+    grpc_end(call, 0, NULL);
+}
+
 static void hold(struct grpc_call *call, const void *bytes, size_t n)
 {
     count(call);
@@ -103,6 +127,7 @@ static void fill(struct grpc_call *call, const void *bytes, size_t n)
 static const struct grpc_method methods[] = {
     {"/test.Test/Echo", sizeof(struct own), true, echo, NULL, NULL, closed},
     {"/test.Test/EchoAll", sizeof(struct own), false, echo, NULL, NULL, closed},
+    {"/test.Test/Blob", sizeof(struct own), true, echo_by_blob, NULL, NULL, closed},
     {"/test.Test/Hold", sizeof(struct own), true, hold, NULL, NULL, closed},
     {"/test.Test/HoldAll", sizeof(struct own), false, hold, hold_finished, NULL, closed},
     {"/test.Test/Refuse", sizeof(struct own), true, refuse, NULL, NULL, closed},

@@ -36,6 +36,28 @@ static void a_call_is_answered(void **state)
     grpc_client_close(client);
 }
 
+static void a_blob_stands_inside_its_message(void **state)
+{
+    static const size_t sizes[] = {2, 3, 7003, 16379, 16380, 16381, 300000};
+    static char bytes[300000];
+    struct fixture *f = *state;
+
+    f->options.max_body_bytes = sizeof(bytes);
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        bytes[i] = (char)(i % 251);
+    }
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        struct grpc_result result = grpc_client_unary(client, "/test.Test/Blob", bytes, sizes[i]);
+        expect_result(&result, 0, "");
+        assert_int_equal(result.n, sizes[i]);
+        assert_memory_equal(result.bytes, bytes, sizes[i]);
+        free(result.bytes);
+    }
+    grpc_client_close(client);
+    WAIT_UNTIL(budget_used(f->server->budget) == 0);
+}
+
 static void a_port_serves_http_1_too(void **state)
 {
     struct fixture *f = grpc_start(state);
@@ -313,6 +335,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_call_is_answered),
+        TEST(a_blob_stands_inside_its_message),
         TEST(a_port_serves_http_1_too),
         TEST(errors_have_a_code_and_a_text),
         TEST(streams_go_both_ways),
