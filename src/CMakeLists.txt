@@ -28,7 +28,6 @@ tierkv_module(history tierkv_base tierkv_log tierkv_state tierkv_command PkgConf
 tierkv_module(peer tierkv_base tierkv_security PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV)
 tierkv_module(raft tierkv_peer tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT)
 tierkv_module(replica tierkv_raft tierkv_peer tierkv_access_trace tierkv_history tierkv_state PkgConfig::TIERKV_JANSSON)
-target_link_libraries(tierkv_raft PUBLIC tierkv_replica)
 tierkv_module(backup PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 tierkv_module(watch tierkv_base tierkv_tiers)
 tierkv_module(dns tierkv_base resolv)

@@ -103,7 +103,7 @@ set(concurrent_modules access_trace api base dns http log naming peer raft repli
 # Tests among theirs that run one thread, at length.
 set(single_threaded_tests log_log_test tiers_cold_scan_test tiers_hot_table_test
                           tiers_mover_copies_test tiers_mover_gather_test tiers_mover_mover_test
-                          tiers_observer_cache_model_test tiers_observer_observer_test tiers_scan_test
+                          tiers_profiler_cache_model_test tiers_profiler_profiler_test tiers_scan_test
                           tiers_warm_scrub_test)
 add_custom_target(concurrent_tests)
 
@@ -122,7 +122,7 @@ foreach(source ${unit_sources})
   string(REGEX REPLACE "/.*" "" module ${folder})
   string(REPLACE "/" "_" program ${folder}_${name})
   # They calculate, at length, and have little to do with memory.
-  if(TIERKV_SANITIZE AND program MATCHES "(observer_(cache_model|observer)|simulate_simulator)_test$")
+  if(TIERKV_SANITIZE AND program MATCHES "(profiler_(cache_model|profiler)|simulate_simulator)_test$")
     continue()
   endif()
   add_executable(${program} ${source})
@@ -262,7 +262,7 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=driver_init,--wrap=driver_read,--wrap=driver_submit
                     LINKER:--wrap=state_apply_entry,--wrap=state_apply_empty
                     LINKER:--wrap=command_view_next,--wrap=requests_find,--wrap=store_look,--wrap=store_delete
-                    LINKER:--wrap=level_check
+                    LINKER:--wrap=cluster_version_check
                     LINKER:--wrap=pthread_create,--wrap=pthread_join
                     LINKER:--wrap=pthread_cond_wait,--wrap=pthread_cond_timedwait
                     LINKER:--wrap=nanosleep,--wrap=log_write

@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "mover/mover.h"
-#include "observer/observer.h"
+#include "profiler/profiler.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -453,7 +453,7 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
         .io_uring = cold_io_uring_refusal(tiers->cold) == NULL,
     };
     engine_counters_sum(tiers, ret_stats);
-    observer_stats(tiers->observer, ret_stats);
+    profiler_stats(tiers->profiler, ret_stats);
 }
 
 uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)
@@ -471,7 +471,7 @@ uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)
 
 void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve)
 {
-    observer_curve(tiers->observer, ret_curve);
+    profiler_curve(tiers->profiler, ret_curve);
 }
 
 void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement)
@@ -493,5 +493,5 @@ void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement)
         .hot_has_room = atomic_load(&tiers->hot_has_room),
     };
     mover_placement(tiers->mover, ret_placement);
-    observer_placement(tiers->observer, ret_placement);
+    profiler_placement(tiers->profiler, ret_placement);
 }

@@ -1,11 +1,11 @@
-/* Shared by the files of the engine: open.c, engine.c, visit.c, reader/, mover/, observer/ and
+/* Shared by the files of the engine: open.c, engine.c, visit.c, reader/, mover/, profiler/ and
  * checkpoint/. Nobody else includes it, except tests.
  *
  * Locks, in the order in which they may be taken:
  *
  *   1. apply_mutex      held by the applier during a group, and by the mover while it freezes one
  *   2. the mover's mutex
- *   3. position_mutex, registry_mutex, the observer's mutex, and the locks inside hot, dirty
+ *   3. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty
  *      and warm
  *
  * The turn of the mover and its deputy (mover/deputy.h) comes before all of these. No other lock is
@@ -20,7 +20,7 @@
 #include "cold/cold.h"
 #include "hot/dirty.h"
 #include "hot/hot.h"
-#include "observer/sampler.h"
+#include "profiler/sampler.h"
 #include "reader/residency.h"
 #include "tiers/tiers.h"
 #include "warm/warm.h"
@@ -29,7 +29,7 @@
 #include <stdatomic.h>
 
 struct mover;
-struct observer;
+struct profiler;
 struct reader_pool;
 
 /* Each reader has its own set of these counters, and so has the mover. tiers_stats adds them up. */
@@ -94,7 +94,7 @@ struct tiers {
     struct heat *heat;
     struct mover *mover;
     struct sampler *sampler;
-    struct observer *observer;
+    struct profiler *profiler;
     struct reader_pool *reader_pool;
     struct residency residency;
 
@@ -151,7 +151,7 @@ void engine_durable(struct tiers *tiers, const struct tiers_position *position);
 /* Closes the active generation if it is old enough; with `force`, at any age. Mover thread. */
 int engine_freeze(struct tiers *tiers, bool force);
 
-/* Tells the observer of an access to a key. `charge` is that of its record. Any thread. */
+/* Tells the profiler of an access to a key. `charge` is that of its record. Any thread. */
 static inline void engine_sample(const struct tiers *tiers, uint64_t key_hash, uint32_t charge,
                                  enum sample_kind kind)
 {

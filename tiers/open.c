@@ -2,7 +2,7 @@
  *
  * Opening checks the options, fills in defaults and makes the directories. Then it opens the warm
  * tier, which knows the position and the cold segments; after that the cold tier, the memory, and
- * last the mover and the observer.
+ * last the mover and the profiler.
  *
  * Failures: closes everything opened so far, and names the cause in one sentence. Runs on the
  * caller's thread, while no other thread uses the engine. */
@@ -12,7 +12,7 @@
 #include "base/file.h"
 #include "base/heat_file.h"
 #include "mover/mover.h"
-#include "observer/observer.h"
+#include "profiler/profiler.h"
 #include "reader/pool.h"
 #include "reader/range.h"
 
@@ -267,8 +267,8 @@ static void engine_free(struct tiers *tiers)
     if (tiers->mover != NULL) {
         mover_close(tiers->mover);
     }
-    if (tiers->observer != NULL) {
-        observer_close(tiers->observer);
+    if (tiers->profiler != NULL) {
+        profiler_close(tiers->profiler);
     }
     sampler_free(tiers->sampler);
     if (tiers->reader_pool != NULL) {
@@ -299,16 +299,16 @@ static void engine_free(struct tiers *tiers)
 
 static int observation_open(struct tiers *tiers, char *error_text, size_t error_text_size)
 {
-    struct observer_options options = {.policy = policy_first(&tiers->options),
+    struct profiler_options options = {.policy = policy_first(&tiers->options),
                                        .automatic = policy_is_auto(&tiers->options),
                                        .curve = !tiers->options.curve_off};
     tiers->sampler = sampler_new();
     int error = tiers->sampler == NULL ? TIERS_NO_MEMORY : 0;
     if (error == 0) {
-        error = observer_open(tiers, &options, &tiers->observer);
+        error = profiler_open(tiers, &options, &tiers->profiler);
     }
     if (error) {
-        error_text_print(error_text, error_text_size, "cannot set up the observer of the load: %s",
+        error_text_print(error_text, error_text_size, "cannot set up the profiler of the load: %s",
                          tiers_strerror(error));
     }
     return error;
@@ -398,7 +398,7 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         tiers->applying = tiers->durable;
         error = mover_thread ? mover_start(tiers->mover) : 0;
         if (error == 0 && mover_thread) {
-            error = observer_start(tiers->observer);
+            error = profiler_start(tiers->profiler);
         }
     }
     if (error) {

@@ -204,7 +204,7 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_CLUSTER_INIT:
     case COMMAND_CLUSTER_RESET:
-    case COMMAND_LEVEL:
+    case COMMAND_CLUSTER_VERSION:
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
     case COMMAND_COMPACT:

@@ -11,7 +11,7 @@
  * Or it is such an entry in compressed form: see compression.h. A command is:
  *
  *   u8        type
- *   u8        size of the signature; 0 before level 1
+ *   u8        size of the signature; 0 before cluster version 1
  *   u16       number of operations
  *   u32       zero
  *   u64       time_ms, by the proposer's wall clock
@@ -36,8 +36,8 @@
  *   MEMBER_REMOVE    delete      member's Raft id   -
  *   CLUSTER_INIT     put         cluster id         -
  *   CLUSTER_RESET    put         new cluster id     Raft id of the member that stays, big-endian; from
- *                                                   level 2 on, the last revision to leave out
- *   LEVEL            put         level              -
+ *                                                   cluster version 2 on, the last revision to leave out
+ *   CLUSTER_VERSION  put         the version        -
  *   LEASE_SET        put         lease              the owner's text; ttl in ms; enum command_lease
  *   LEASE_END        delete      lease              -
  *   LEASE_LEFT       put         lease              -; how long it still lasts, in ms
@@ -83,11 +83,12 @@
 #define COMMAND_REQUEST_BYTES    16
 #define COMMAND_AUTHOR_BYTES_MAX 64
 #define COMMAND_LEASE_TEXT_MAX   4096
-/* Keys in one range. From level 2 on, also those that all ranges and leases of a command delete together */
+/* Keys in one range. From cluster version 2 on, also those that all ranges and leases of a command delete
+ * together */
 #define COMMAND_RANGE_KEYS_MAX 65536
-/* From level 2 on: the bytes of those deleted keys */
+/* From cluster version 2 on: the bytes of those deleted keys */
 #define COMMAND_DELETED_BYTES_MAX (16u << 20)
-/* From level 2 on: keys in all ranges of a command */
+/* From cluster version 2 on: keys in all ranges of a command */
 #define COMMAND_SCANNED_KEYS_MAX 262144
 
 enum command_type {
@@ -96,19 +97,19 @@ enum command_type {
     COMMAND_MEMBER_REMOVE = 3, /* Removes a member */
     COMMAND_CLUSTER_INIT = 4,  /* Sets the cluster's id. Later ones change nothing */
     COMMAND_CLUSTER_RESET = 5, /* Begins a new cluster, with another id and one member */
-    /* Release 0.1 knows no later command. So those are used once COMMAND_LEVEL has set level 1. */
-    COMMAND_LEVEL = 6,       /* All members know the commands of this level */
-    COMMAND_TXN = 7,         /* If all guards hold, all changes with one revision; else none */
-    COMMAND_LEASE_SET = 8,   /* Adds a lease, unless the id is taken */
-    COMMAND_LEASE_END = 9,   /* Ends a lease, and its keys */
-    COMMAND_LEASE_LEFT = 10, /* Notes how long leases still last, for the next leader */
-    COMMAND_EXPIRE = 11,     /* Deletes keys whose time is over */
-    COMMAND_COMPACT = 12, /* Versions before that revision count as removed: see state_observers */
+    /* Release 0.1 knows no later command. So those are used from cluster version 1 on. */
+    COMMAND_CLUSTER_VERSION = 6, /* All members know the commands of this cluster version */
+    COMMAND_TXN = 7,             /* If all guards hold, all changes with one revision; else none */
+    COMMAND_LEASE_SET = 8,       /* Adds a lease, unless the id is taken */
+    COMMAND_LEASE_END = 9,       /* Ends a lease, and its keys */
+    COMMAND_LEASE_LEFT = 10,     /* Notes how long leases still last, for the next leader */
+    COMMAND_EXPIRE = 11,         /* Deletes keys whose time is over */
+    COMMAND_COMPACT = 12, /* Versions before that revision count as removed: see state_hooks */
     COMMAND_NAMING = 13,  /* Changes services, their nodes and checks: all steps, or none */
     COMMAND_GRANT = 14,   /* Changes users and roles */
 };
-/* Level 2 has no command of its own. It limits the work of an entry: see state/store.h. */
-#define COMMAND_LEVEL_NOW 2
+/* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. */
+#define COMMAND_CLUSTER_VERSION_NOW 2
 
 enum command_op_type {
     COMMAND_OP_PUT = 1,

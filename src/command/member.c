@@ -220,7 +220,7 @@ void *command_cluster_init(uint64_t cluster_id, uint64_t time_ms, size_t *ret_by
     return encode_one(COMMAND_CLUSTER_INIT, &op, cluster_id, time_ms, ret_bytes);
 }
 
-void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t leap_last,
+void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t skipped_last,
                             uint64_t time_ms, size_t *ret_bytes)
 {
     unsigned char survivor[COMMAND_ID_BYTES];
@@ -228,12 +228,12 @@ void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t leap
     struct command_op op = {.type = COMMAND_OP_PUT,
                             .value = survivor,
                             .value_len = sizeof(survivor),
-                            .flags = leap_last};
+                            .flags = skipped_last};
     return encode_one(COMMAND_CLUSTER_RESET, &op, cluster_id, time_ms, ret_bytes);
 }
 
-void *command_level(uint64_t level, uint64_t time_ms, size_t *ret_bytes)
+void *command_cluster_version(uint64_t cluster_version, uint64_t time_ms, size_t *ret_bytes)
 {
     struct command_op op = {.type = COMMAND_OP_PUT};
-    return encode_one(COMMAND_LEVEL, &op, level, time_ms, ret_bytes);
+    return encode_one(COMMAND_CLUSTER_VERSION, &op, cluster_version, time_ms, ret_bytes);
 }

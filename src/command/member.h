@@ -29,10 +29,10 @@ bool command_member_equal(const struct command_member *a, const struct command_m
 void *command_member_set(const struct command_member *member, uint64_t time_ms, size_t *ret_bytes);
 void *command_member_remove(uint64_t raft_id, uint64_t time_ms, size_t *ret_bytes);
 void *command_cluster_init(uint64_t cluster_id, uint64_t time_ms, size_t *ret_bytes);
-void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t leap_last,
+void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t skipped_last,
                             uint64_t time_ms, size_t *ret_bytes);
 
-void *command_level(uint64_t level, uint64_t time_ms, size_t *ret_bytes);
+void *command_cluster_version(uint64_t cluster_version, uint64_t time_ms, size_t *ret_bytes);
 
 /* The member's JSON text without its raft_id, from malloc. NULL: out of memory, or the member is
  * not valid. */

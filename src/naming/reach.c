@@ -23,12 +23,11 @@ bool naming_reach_of_item(const struct naming_catalog *catalog, const struct nam
 }
 
 /* A service that has left the catalog, or has got another name, is found by its own change. */
-bool naming_reach_of_draft(const struct naming_draft *draft, naming_reach_visit visit,
-                           void *context)
+bool naming_reach_of_txn(const struct catalog_txn *txn, naming_reach_visit visit, void *context)
 {
-    for (size_t i = 0; i < draft->n_changes; i++) {
-        if (!naming_reach_of_item(&draft->catalog, draft->changes[i].before, visit, context) ||
-            !naming_reach_of_item(&draft->catalog, draft->changes[i].after, visit, context)) {
+    for (size_t i = 0; i < txn->n_changes; i++) {
+        if (!naming_reach_of_item(&txn->catalog, txn->changes[i].before, visit, context) ||
+            !naming_reach_of_item(&txn->catalog, txn->changes[i].after, visit, context)) {
             return false;
         }
     }

@@ -2,7 +2,7 @@
 #ifndef TIERKV_NAMING_REACH_H
 #define TIERKV_NAMING_REACH_H
 
-#include "naming/draft.h"
+#include "naming/catalog_txn.h"
 
 /* Gets the name of a service, perhaps more than once. Returns false to end the search. */
 typedef bool (*naming_reach_visit)(void *context, const char *service);
@@ -11,7 +11,6 @@ typedef bool (*naming_reach_visit)(void *context, const char *service);
 bool naming_reach_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
                           naming_reach_visit visit, void *context);
 /* Of all changes so far. */
-bool naming_reach_of_draft(const struct naming_draft *draft, naming_reach_visit visit,
-                           void *context);
+bool naming_reach_of_txn(const struct catalog_txn *txn, naming_reach_visit visit, void *context);
 
 #endif

@@ -1,8 +1,8 @@
 /* The data directory of a node: its layout, its lock, and which state is live.
  *
  *   DIR/lock                held exclusively while the node runs
- *   DIR/node                identity (src/raft)
- *   DIR/node.wrong          the cluster knows the node with other data (src/raft)
+ *   DIR/node                identity (src/peer)
+ *   DIR/node.wrong          the cluster knows the node with other data (src/replica)
  *   DIR/exposure            the node listens beyond loopback only with TLS (protection.h)
  *   DIR/restore             from which backup the data comes (restore.h)
  *   DIR/trace-secret        hashes the keys of the access trace (tracing.h)

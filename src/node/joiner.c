@@ -7,8 +7,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "client/join.h"
-#include "node/standing.h"
-#include "node/survey.h"
+#include "node/discovery.h"
+#include "node/membership_probe.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -80,12 +80,12 @@ static bool copy_runs(const struct joiner *joiner, const char *address)
     const struct tierkv_node *node = &joiner->options.node;
     struct neighbour neighbour;
     return *address != '\0' && strcmp(address, node->http_address) != 0 &&
-           neighbour_ask(joiner->options.asker, address, COPY_TIMEOUT_MS, &neighbour) ==
-               ASKER_ANSWERED &&
+           neighbour_ask(joiner->options.node_client, address, COPY_TIMEOUT_MS, &neighbour) ==
+               NODE_CLIENT_ANSWERED &&
            neighbour.incarnation == node->incarnation && neighbour.run != joiner->options.run;
 }
 
-static bool survey_stopping(void *context)
+static bool discovery_stopping(void *context)
 {
     return is_stopping(context);
 }
@@ -96,7 +96,7 @@ static uint64_t own_cluster(const struct joiner *joiner)
     return options->cluster_id != NULL ? options->cluster_id(options->context) : 0;
 }
 
-static void survey_met(void *context, const struct neighbour *neighbour)
+static void discovery_met(void *context, const struct neighbour *neighbour)
 {
     struct joiner *joiner = context;
     if (joiner->options.met != NULL &&
@@ -105,18 +105,18 @@ static void survey_met(void *context, const struct neighbour *neighbour)
     }
 }
 
-static enum survey_result cluster_survey(struct joiner *joiner, bool founding)
+static enum discovery_result cluster_discover(struct joiner *joiner, bool founding)
 {
     const struct joiner_options *options = &joiner->options;
-    const struct survey_options survey_options = {.asker = options->asker,
-                                                  .endpoints = options->endpoints,
-                                                  .founding = founding,
-                                                  .http_address = options->node.http_address,
-                                                  .incarnation = options->node.incarnation,
-                                                  .met = survey_met,
-                                                  .stopping = survey_stopping,
-                                                  .context = joiner};
-    return survey_take(&survey_options, joiner->reason, sizeof(joiner->reason));
+    const struct discovery_options discovery_options = {.node_client = options->node_client,
+                                                        .endpoints = options->endpoints,
+                                                        .founding = founding,
+                                                        .http_address = options->node.http_address,
+                                                        .incarnation = options->node.incarnation,
+                                                        .met = discovery_met,
+                                                        .stopping = discovery_stopping,
+                                                        .context = joiner};
+    return discovery_run(&discovery_options, joiner->reason, sizeof(joiner->reason));
 }
 
 static enum outcome joining_request(struct joiner *joiner)
@@ -130,8 +130,8 @@ static enum outcome joining_request(struct joiner *joiner)
     }
     joiner->unanswered =
         error == TIERKV_OUTCOME_UNKNOWN && tierkv_client_status(joiner->client) == 0;
-    joiner->barred = asker_explain(options->asker, joiner->client, error, joiner->reason,
-                                   sizeof(joiner->reason));
+    joiner->barred = node_client_explain(options->node_client, joiner->client, error,
+                                         joiner->reason, sizeof(joiner->reason));
     if (joiner->barred) {
         return OUTCOME_AGAIN;
     }
@@ -142,15 +142,16 @@ static enum outcome joining_request(struct joiner *joiner)
     return OUTCOME_AGAIN;
 }
 
-static void standing_look(struct joiner *joiner, const char *endpoints, struct standing *standing)
+static void membership_look(struct joiner *joiner, const char *endpoints,
+                            struct membership *membership)
 {
-    const struct standing_options options = {.asker = joiner->options.asker,
-                                             .endpoints = endpoints,
-                                             .name = joiner->options.node.name,
-                                             .cluster_id = own_cluster(joiner),
-                                             .stopping = survey_stopping,
-                                             .context = joiner};
-    standing_find(&options, standing);
+    const struct membership_probe_options options = {.node_client = joiner->options.node_client,
+                                                     .endpoints = endpoints,
+                                                     .name = joiner->options.node.name,
+                                                     .cluster_id = own_cluster(joiner),
+                                                     .stopping = discovery_stopping,
+                                                     .context = joiner};
+    membership_probe(&options, membership);
 }
 
 static bool list_has(const char *list, const char *address)
@@ -192,7 +193,7 @@ static void stranger_tell(struct joiner *joiner, const char *stranger)
 static bool client_point(struct joiner *joiner, const char *address)
 {
     struct tierkv_client *client;
-    if (asker_client_open(joiner->options.asker, address, REQUEST_TIMEOUT_MS, &client) != 0) {
+    if (node_client_open(joiner->options.node_client, address, REQUEST_TIMEOUT_MS, &client) != 0) {
         return false;
     }
     pthread_mutex_lock(&joiner->mutex);
@@ -237,7 +238,7 @@ static enum outcome barred_conclude(struct joiner *joiner)
         options->is_led(options->context)) {
         return OUTCOME_JOINED;
     }
-    cluster_survey(joiner, false);
+    cluster_discover(joiner, false);
     snprintf(joiner->reason, sizeof(joiner->reason),
              "no leader answers, and some nodes cannot be asked; another warning says why");
     return OUTCOME_AGAIN;
@@ -252,33 +253,33 @@ static enum outcome barred_conclude(struct joiner *joiner)
 static enum outcome member_try(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
-    struct standing standing;
-    standing_look(joiner, options->endpoints, &standing);
-    if (standing.type == STANDING_UNKNOWN) {
+    struct membership membership;
+    membership_look(joiner, options->endpoints, &membership);
+    if (membership.type == MEMBERSHIP_UNKNOWN) {
         joiner->missed = 0;
-        if (standing.barred) {
+        if (membership.barred) {
             return barred_conclude(joiner);
         }
         /* Perhaps there is no leader because the members do not find each other. */
-        cluster_survey(joiner, false);
-        silence_explain(joiner, standing.stranger);
+        cluster_discover(joiner, false);
+        silence_explain(joiner, membership.stranger);
         return OUTCOME_AGAIN;
     }
-    stranger_tell(joiner, standing.stranger);
-    if (standing.type == STANDING_NONE && was_taken_in(joiner)) {
+    stranger_tell(joiner, membership.stranger);
+    if (membership.type == MEMBERSHIP_NONE && was_taken_in(joiner)) {
         joiner->missed++;
         return joiner->missed == MISSED_MOST ? OUTCOME_OUT : OUTCOME_AGAIN;
     }
     joiner->missed = 0;
-    if (options->copy_found != NULL && copy_runs(joiner, standing.address)) {
-        options->copy_found(options->context, standing.address);
+    if (options->copy_found != NULL && copy_runs(joiner, membership.address)) {
+        options->copy_found(options->context, membership.address);
         return OUTCOME_AGAIN;
     }
-    joiner->is_listed = standing.type == STANDING_MEMBER;
+    joiner->is_listed = membership.type == MEMBERSHIP_MEMBER;
     if (options->is_member(options->context)) {
         return OUTCOME_JOINED;
     }
-    return client_point(joiner, standing.leader) ? joining_request(joiner) : OUTCOME_AGAIN;
+    return client_point(joiner, membership.leader) ? joining_request(joiner) : OUTCOME_AGAIN;
 }
 
 static enum outcome newcomer_try(struct joiner *joiner)
@@ -291,7 +292,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
     if (options->initial_cluster == NULL) {
         enum outcome outcome = joining_request(joiner);
         if (outcome == OUTCOME_AGAIN && !joiner->barred && !is_stopping(joiner) &&
-            cluster_survey(joiner, false) == SURVEY_SILENT && joiner->unanswered) {
+            cluster_discover(joiner, false) == DISCOVERY_SILENT && joiner->unanswered) {
             const size_t used = strlen(joiner->reason);
             snprintf(joiner->reason + used, sizeof(joiner->reason) - used,
                      "; no node serves clients there: join takes client addresses (http-listen), "
@@ -299,10 +300,10 @@ static enum outcome newcomer_try(struct joiner *joiner)
         }
         return outcome;
     }
-    switch (cluster_survey(joiner, true)) {
-    case SURVEY_JOIN:
+    switch (cluster_discover(joiner, true)) {
+    case DISCOVERY_JOIN:
         return joining_request(joiner);
-    case SURVEY_FOUND:
+    case DISCOVERY_FOUND:
         return options->found(options->context) ? OUTCOME_FOUNDS : OUTCOME_AGAIN;
     default:
         return OUTCOME_AGAIN;
@@ -350,20 +351,20 @@ static enum outcome place_check(struct joiner *joiner, bool is_outdated)
     const struct joiner_options *options = &joiner->options;
     char endpoints[8192];
     options->members(options->context, endpoints, sizeof(endpoints));
-    struct standing standing;
-    standing_look(joiner, endpoints, &standing);
-    if (standing.type == STANDING_NONE) {
+    struct membership membership;
+    membership_look(joiner, endpoints, &membership);
+    if (membership.type == MEMBERSHIP_NONE) {
         joiner->missed++;
         return joiner->missed == MISSED_MOST ? OUTCOME_OUT : OUTCOME_AGAIN;
     }
     joiner->missed = 0;
-    if (standing.type == STANDING_UNKNOWN) {
+    if (membership.type == MEMBERSHIP_UNKNOWN) {
         return OUTCOME_AGAIN;
     }
-    if (copy_runs(joiner, standing.address)) {
-        options->copy_found(options->context, standing.address);
-    } else if ((is_outdated || strcmp(standing.address, options->node.http_address) != 0) &&
-               client_point(joiner, standing.leader)) {
+    if (copy_runs(joiner, membership.address)) {
+        options->copy_found(options->context, membership.address);
+    } else if ((is_outdated || strcmp(membership.address, options->node.http_address) != 0) &&
+               client_point(joiner, membership.leader)) {
         joining_request(joiner);
     }
     return OUTCOME_AGAIN;
@@ -432,9 +433,10 @@ int joiner_start(const struct joiner_options *options, struct joiner **ret_joine
         return TIERKV_NO_MEMORY;
     }
     joiner->options = *options;
-    int error = *options->endpoints != '\0' ? asker_client_open(options->asker, options->endpoints,
-                                                                REQUEST_TIMEOUT_MS, &joiner->client)
-                                            : 0;
+    int error = *options->endpoints != '\0'
+                    ? node_client_open(options->node_client, options->endpoints, REQUEST_TIMEOUT_MS,
+                                       &joiner->client)
+                    : 0;
     if (error != 0) {
         free(joiner);
         return error;

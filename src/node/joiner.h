@@ -14,7 +14,7 @@ struct joiner;
 /* All texts must live until joiner_stop() has returned. The joiner calls the functions from its own
  * thread, with `context`. */
 struct joiner_options {
-    struct asker *asker;
+    struct node_client *node_client;
     /* Client addresses of running nodes, separated by commas. Empty: there is nobody to join. */
     const char *endpoints;
     struct tierkv_node node;

@@ -21,9 +21,9 @@
 
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
-    joining->asker.tls = tls;
-    joining->asker.token_file = config->join_token_file;
-    joining->asker.requires_tls =
+    joining->node_client.tls = tls;
+    joining->node_client.token_file = config->join_token_file;
+    joining->node_client.requires_tls =
         tls_mode(tls, TLS_CLIENTS) == TLS_REQUIRED || strstr(config->join, "https://") != NULL;
     const char *initial_cluster = config->initial_cluster;
     joining->config = config;
@@ -49,15 +49,15 @@ bool joining_member_runs(struct joining *joining, const char *http_address,
                          const char *raft_address, uint64_t incarnation, uint64_t cluster_id)
 {
     struct neighbour neighbour;
-    const enum asker_result result =
+    const enum node_client_result result =
         http_address != NULL
-            ? neighbour_ask(&joining->asker, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour)
-            : ASKER_SILENCE;
+            ? neighbour_ask(&joining->node_client, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour)
+            : NODE_CLIENT_SILENCE;
     /* A node that refuses the question may be of this cluster, which must not be formed twice. */
-    if (result == ASKER_BARRED) {
+    if (result == NODE_CLIENT_BARRED) {
         return cluster_id != UINT64_MAX;
     }
-    if (result != ASKER_ANSWERED) {
+    if (result != NODE_CLIENT_ANSWERED) {
         return raft_address != NULL && neighbour_listens(raft_address);
     }
     return (cluster_id != 0 && neighbour.cluster_id == cluster_id) ||
@@ -214,7 +214,7 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     }
     *ret_reason = observer_obstacle(joining, http_address, &status);
     if (*ret_reason == NULL &&
-        !asker_check(&joining->asker, joining->obstacle, sizeof(joining->obstacle))) {
+        !node_client_check(&joining->node_client, joining->obstacle, sizeof(joining->obstacle))) {
         *ret_reason = joining->obstacle;
     }
     if (*ret_reason != NULL) {
@@ -222,7 +222,7 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     }
     const bool is_told = *config->join != '\0' || *config->initial_cluster != '\0';
     const struct joiner_options options = {
-        .asker = &joining->asker,
+        .node_client = &joining->node_client,
         .endpoints = joining->endpoints,
         .node = {.name = replica_name(replica),
                  .http_address = http_address,

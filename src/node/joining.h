@@ -4,7 +4,7 @@
 #define TIERKV_NODE_JOINING_H
 
 #include "base/config.h"
-#include "node/asker.h"
+#include "node/node_client.h"
 #include "replica/replica.h"
 
 #include <stdbool.h>
@@ -13,7 +13,7 @@
  * restart of the replica. */
 struct joining {
     struct joiner *joiner;
-    struct asker asker;
+    struct node_client node_client;
     const struct config *config;
     struct replica *replica;
     const char *http_address, *raft_address; /* Advertised */

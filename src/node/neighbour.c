@@ -46,17 +46,18 @@ static bool status_parse(const char *text, struct neighbour *ret_neighbour)
     return valid;
 }
 
-enum asker_result neighbour_ask(struct asker *asker, const char *address, uint32_t timeout_ms,
-                                struct neighbour *ret_neighbour)
+enum node_client_result neighbour_ask(struct node_client *node_client, const char *address,
+                                      uint32_t timeout_ms, struct neighbour *ret_neighbour)
 {
     struct tierkv_client *client;
-    if (asker_client_open(asker, address, timeout_ms, &client) != 0) {
-        return ASKER_SILENCE;
+    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
+        return NODE_CLIENT_SILENCE;
     }
     char *text = NULL;
-    enum asker_result result = asker_judge(asker, address, client, tierkv_status(client, &text));
-    if (result == ASKER_ANSWERED && !status_parse(text, ret_neighbour)) {
-        result = ASKER_SILENCE;
+    enum node_client_result result =
+        node_client_judge(node_client, address, client, tierkv_status(client, &text));
+    if (result == NODE_CLIENT_ANSWERED && !status_parse(text, ret_neighbour)) {
+        result = NODE_CLIENT_SILENCE;
     }
     free(text);
     tierkv_client_close(client);

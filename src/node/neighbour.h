@@ -2,7 +2,7 @@
 #ifndef TIERKV_NODE_NEIGHBOUR_H
 #define TIERKV_NODE_NEIGHBOUR_H
 
-#include "node/asker.h"
+#include "node/node_client.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,9 +19,9 @@ struct neighbour {
     char founder[256]; /* The node that it expects to found the cluster; may be empty */
 };
 
-/* Blocks for at most `timeout_ms`. *ret_neighbour is set if the result is ASKER_ANSWERED. */
-enum asker_result neighbour_ask(struct asker *asker, const char *address, uint32_t timeout_ms,
-                                struct neighbour *ret_neighbour);
+/* Blocks for at most `timeout_ms`. *ret_neighbour is set if the result is NODE_CLIENT_ANSWERED. */
+enum node_client_result neighbour_ask(struct node_client *node_client, const char *address,
+                                      uint32_t timeout_ms, struct neighbour *ret_neighbour);
 
 /* Whether a process takes connections at this address for peers, and keeps them. A proxy with nobody behind it
  * closes them. Blocks for at most two seconds for each address of the host. */

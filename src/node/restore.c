@@ -5,13 +5,12 @@
 #include "backup/reader.h"
 #include "base/clock.h"
 #include "base/file_exists.h"
+#include "base/file_replace.h"
 #include "base/log.h"
 #include "base/service.h"
 #include "base/signals.h"
 #include "node/datadir.h"
-#include "node/restore_mark.h"
-#include "storage/leap.h"
-#include "storage/rewind.h"
+#include "storage/restore.h"
 #include "tiers/checkpoint.h"
 
 #include <errno.h>
@@ -28,6 +27,92 @@
 /* Outside the engine's codes. */
 #define SOURCE_STOPPED -1001
 
+/* ---- The mark: the file DIR/restore says how far a restore has come ---- */
+
+/* The file has four lines: its format, the phase, and the two ids. restore.h has the phases. */
+#define BEGINNING  "tierkv-restore 1"
+#define PATH_BYTES 4200 /* More than the setting and the longest name */
+
+enum restore_phase { RESTORE_NONE, RESTORE_WAITS, RESTORE_BEGUN, RESTORE_DONE };
+
+struct restore_mark {
+    enum restore_phase phase;
+    uint64_t id, cluster_id; /* Of the backup */
+};
+
+static const char *const phase_names[] = {
+    [RESTORE_WAITS] = "waits", [RESTORE_BEGUN] = "begun", [RESTORE_DONE] = "done"};
+
+static const char *path_make(const char *data_dir, const char *ending, char ret_path[PATH_BYTES])
+{
+    snprintf(ret_path, PATH_BYTES, "%s/restore%s", data_dir, ending);
+    return ret_path;
+}
+
+/* RESTORE_NONE: the text is no mark. */
+static struct restore_mark mark_parse(FILE *in)
+{
+    struct restore_mark mark = {0};
+    char name[8];
+    if (fscanf(in, BEGINNING " %7s %16" SCNx64 " %16" SCNx64, name, &mark.id, &mark.cluster_id) ==
+        3) {
+        for (enum restore_phase phase = RESTORE_WAITS; phase <= RESTORE_DONE; phase++) {
+            mark.phase = strcmp(name, phase_names[phase]) == 0 ? phase : mark.phase;
+        }
+    }
+    return mark;
+}
+
+/* 0, or -1 with one sentence. Only a file that is absent reads as RESTORE_NONE. */
+static int restore_mark_read(const char *data_dir, struct restore_mark *ret_mark, char *error_text,
+                             size_t error_text_size)
+{
+    char path[PATH_BYTES];
+    FILE *in = fopen(path_make(data_dir, "", path), "re");
+    if (in == NULL && errno == ENOENT) {
+        *ret_mark = (struct restore_mark){0};
+        return 0;
+    }
+    if (in == NULL) {
+        return file_explain("read", path, error_text, error_text_size);
+    }
+    const struct restore_mark mark = mark_parse(in);
+    int result = -1;
+    if (ferror(in)) {
+        file_explain("read", path, error_text, error_text_size);
+    } else if (mark.phase == RESTORE_NONE) {
+        snprintf(error_text, error_text_size,
+                 "%s is damaged. If the node has served since its restore, remove only this file, "
+                 "and start without --restore",
+                 path);
+    } else {
+        *ret_mark = mark;
+        result = 0;
+    }
+    fclose(in);
+    return result;
+}
+
+static int restore_mark_write(const char *data_dir, const struct restore_mark *mark,
+                              char *error_text, size_t error_text_size)
+{
+    char path[PATH_BYTES], text[128];
+    int n = snprintf(text, sizeof(text), BEGINNING "\n%s\n%016" PRIx64 "\n%016" PRIx64 "\n",
+                     phase_names[mark->phase], mark->id, mark->cluster_id);
+    return file_replace(path_make(data_dir, "", path), text, (size_t)n) == 0
+               ? 0
+               : file_explain("write", path, error_text, error_text_size);
+}
+
+static void restore_mark_remove(const char *data_dir)
+{
+    char path[PATH_BYTES];
+    unlink(path_make(data_dir, "", path));
+    unlink(path_make(data_dir, ".new", path)); /* file_replace may have left it */
+}
+
+/* ---- The restore ---- */
+
 struct restore {
     const char *file; /* For messages */
     const char *data_dir, *cold_dir;
@@ -35,7 +120,7 @@ struct restore {
     bool founds;              /* See restore_run */
     struct backup_reader reader;
     uint64_t told_ms;
-    char *former; /* Key and value that are being read */
+    char *key_and_value; /* Of the key that is being rolled back */
     char *error_text;
     size_t error_text_size;
 };
@@ -126,7 +211,7 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
 }
 
 /* Reads the next key of those that the backup has as they were earlier. */
-static int former_next(void *context, struct backup_former *ret_former)
+static int rollback_next(void *context, struct backup_former *ret_key)
 {
     struct restore *restore = context;
     struct backup_reader *reader = &restore->reader;
@@ -141,30 +226,29 @@ static int former_next(void *context, struct backup_former *ret_former)
     if (state_read(restore, head, sizeof(head)) != 0) {
         return BACKUP_READER_FAILED;
     }
-    backup_former_decode(head, ret_former, &exists);
-    size_t n = (size_t)ret_former->key_len + ret_former->value_len;
-    if (ret_former->key_len > TIERS_KEY_BYTES_MAX ||
-        ret_former->value_len > TIERS_VALUE_BYTES_MAX) {
+    backup_former_decode(head, ret_key, &exists);
+    size_t n = (size_t)ret_key->key_len + ret_key->value_len;
+    if (ret_key->key_len > TIERS_KEY_BYTES_MAX || ret_key->value_len > TIERS_VALUE_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
-    char *bytes = realloc(restore->former, n + 1);
+    char *bytes = realloc(restore->key_and_value, n + 1);
     if (bytes == NULL) {
         return TIERS_NO_MEMORY;
     }
-    restore->former = bytes;
-    ret_former->key = bytes;
-    ret_former->value = exists ? bytes + ret_former->key_len : NULL;
+    restore->key_and_value = bytes;
+    ret_key->key = bytes;
+    ret_key->value = exists ? bytes + ret_key->key_len : NULL;
     int error = state_read(restore, bytes, n);
     return error == 0 ? 1 : error;
 }
 
-static int state_rewind(struct restore *restore, const struct datadir_next *next)
+static int state_rollback(struct restore *restore, const struct datadir_next *next)
 {
     if (restore->reader.head.as_of == 0) {
         return 0;
     }
     backup_reader_former(&restore->reader);
-    int error = storage_rewind(next->warm_path, next->cold_path, former_next, restore);
+    int error = storage_rollback(next->warm_path, next->cold_path, rollback_next, restore);
     if (error == 0) {
         return 0;
     }
@@ -175,9 +259,10 @@ static int state_rewind(struct restore *restore, const struct datadir_next *next
 }
 
 /* The history then begins after every revision that clients may know. */
-static int state_leap(struct restore *restore, const struct datadir_next *next)
+static int state_bump_revision(struct restore *restore, const struct datadir_next *next)
 {
-    int error = storage_leap(next->warm_path, next->cold_path, restore->reader.head.revision);
+    int error =
+        storage_bump_revision(next->warm_path, next->cold_path, restore->reader.head.revision);
     return error == 0
                ? 0
                : fail(restore, "%s cannot be restored: %s", restore->file, tiers_strerror(error));
@@ -190,12 +275,12 @@ static int state_restore(struct restore *restore, const struct datadir *datadir)
         return -1;
     }
     int rv = state_install(restore, &next);
-    rv = rv == 0 ? state_rewind(restore, &next) : rv;
+    rv = rv == 0 ? state_rollback(restore, &next) : rv;
     if (rv == 0 && backup_reader_finish(&restore->reader) != 0) {
         rv = fail(restore, "%s %s", restore->file, restore->reader.error_text);
     }
-    rv = rv == 0 ? state_leap(restore, &next) : rv;
-    free(restore->former);
+    rv = rv == 0 ? state_bump_revision(restore, &next) : rv;
+    free(restore->key_and_value);
     datadir_next_free(&next);
     return rv == 0 ? datadir_next_commit(datadir, restore->error_text, restore->error_text_size)
                    : rv;

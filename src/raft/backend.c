@@ -3,10 +3,10 @@
 #include "raft/backend.h"
 
 #include "raft/driver/driver.h"
-#include "replica/truncate.h"
 #include "state/state.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +20,59 @@
 /* Entries that are read at the start share memory of this size. */
 #define BATCH_BYTES (1u << 20)
 #define RETRY_MS    1000
+
+#define CONTENTS_MAGIC   0x4d564b54u /* "TKVM" */
+#define CONTENTS_VERSION 1
+
+/* The contents of a snapshot: the engine holds the state of this index. Little-endian. */
+struct contents {
+    uint32_t magic;
+    uint32_t version;
+    uint64_t cluster_id;
+    uint64_t index;
+};
+_Static_assert(sizeof(struct contents) == BACKEND_SNAPSHOT_BYTES, "as declared");
+
+void backend_snapshot_contents(uint64_t cluster_id, raft_index index,
+                               unsigned char ret_bytes[BACKEND_SNAPSHOT_BYTES])
+{
+    struct contents contents = {.magic = htole32(CONTENTS_MAGIC),
+                                .version = htole32(CONTENTS_VERSION),
+                                .cluster_id = htole64(cluster_id),
+                                .index = htole64(index)};
+    memcpy(ret_bytes, &contents, sizeof(contents));
+}
+
+bool backend_snapshot_check(const void *bytes, size_t n, raft_index index,
+                            const struct state *state, char *error_text, size_t error_text_size)
+{
+    struct contents manifest;
+    if (n < sizeof(manifest)) {
+        goto damaged;
+    }
+    memcpy(&manifest, bytes, sizeof(manifest));
+    if (le32toh(manifest.magic) != CONTENTS_MAGIC) {
+        goto damaged;
+    }
+    if (le32toh(manifest.version) != CONTENTS_VERSION) {
+        snprintf(error_text, error_text_size,
+                 "the log's snapshot has version %u, which is not known",
+                 le32toh(manifest.version));
+        return false;
+    }
+    if (le64toh(manifest.index) != index) {
+        goto damaged;
+    }
+    if (le64toh(manifest.cluster_id) != state_cluster_id(state) &&
+        le64toh(manifest.cluster_id) != state_cluster_id_before(state)) {
+        snprintf(error_text, error_text_size, "the log and the state belong to different clusters");
+        return false;
+    }
+    return true;
+damaged:
+    snprintf(error_text, error_text_size, "the log's snapshot is damaged");
+    return false;
+}
 
 static struct backend *backend_of(struct raft_io *io)
 {
@@ -48,7 +101,7 @@ static void loaded_free(struct backend_loaded *loaded)
         batch = loaded->entries[i].batch;
     }
     raft_free(loaded->entries);
-    raft_configuration_close(&loaded->origin.configuration);
+    raft_configuration_close(&loaded->base.configuration);
     *loaded = (struct backend_loaded){0};
 }
 
@@ -60,9 +113,9 @@ static int load_origin(void *context, const struct log_origin *origin)
     if (origin->index == 0) {
         return 0;
     }
-    int rv = origins_decode(origin, &backend->loaded.origin);
+    int rv = segment_bases_decode(origin, &backend->loaded.base);
     if (rv == 0) {
-        rv = origins_begin(&backend->origins, &backend->loaded.origin);
+        rv = segment_bases_begin(&backend->bases, &backend->loaded.base);
     }
     return rv == 0 ? 0 : rv == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
 }
@@ -105,7 +158,7 @@ static int load_entry(void *context, uint64_t index, const struct log_entry *ent
     *copy = (struct raft_entry){.term = entry->term, .type = (enum raft_entry_type)entry->type};
     int error = payload_copy(loaded, entry->payload, entry->bytes, copy);
     if (error == 0 &&
-        origins_add(&backend->origins, index, copy->term, copy->type, &copy->buf) != 0) {
+        segment_bases_add(&backend->bases, index, copy->term, copy->type, &copy->buf) != 0) {
         error = -ENOMEM;
     }
     loaded->n++;
@@ -116,15 +169,15 @@ static int load_entry(void *context, uint64_t index, const struct log_entry *ent
 static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
 {
     struct backend *backend = context;
-    origins_describe(&backend->origins, index, state_cluster_id(backend->state), ret_origin);
+    segment_bases_describe(&backend->bases, index, state_cluster_id(backend->state), ret_origin);
 }
 
 /* The term of an entry that the start has read. 0: there is none. */
 static raft_term loaded_term(const struct backend *backend, raft_index index)
 {
-    raft_index first = backend->loaded.origin.index + 1;
+    raft_index first = backend->loaded.base.index + 1;
     if (index + 1 == first) {
-        return backend->loaded.origin.term;
+        return backend->loaded.base.term;
     }
     return index >= first && index - first < backend->loaded.n
                ? backend->loaded.entries[index - first].term
@@ -133,7 +186,7 @@ static raft_term loaded_term(const struct backend *backend, raft_index index)
 
 bool backend_knows(const struct backend *backend, raft_index index, raft_term term)
 {
-    return backend->loaded.origin.index >= index || loaded_term(backend, index) == term;
+    return backend->loaded.base.index >= index || loaded_term(backend, index) == term;
 }
 
 /* ---- struct raft_io ---- */
@@ -143,10 +196,10 @@ static int snapshot_copy(struct backend *backend, struct raft_snapshot **ret_sna
     struct raft_snapshot *snapshot = raft_calloc(1, sizeof(*snapshot));
     struct raft_buffer *contents = raft_calloc(1, sizeof(*contents));
     if (contents != NULL) {
-        *contents = (struct raft_buffer){.base = raft_malloc(TRUNCATE_CONTENTS_BYTES),
-                                         .len = TRUNCATE_CONTENTS_BYTES};
+        *contents = (struct raft_buffer){.base = raft_malloc(BACKEND_SNAPSHOT_BYTES),
+                                         .len = BACKEND_SNAPSHOT_BYTES};
     }
-    const struct origins_metadata *known = &backend->snapshot;
+    const struct segment_base *known = &backend->snapshot;
     if (snapshot == NULL || contents == NULL || contents->base == NULL ||
         driver_configuration_copy(&known->configuration, &snapshot->configuration) != 0) {
         raft_free(contents != NULL ? contents->base : NULL);
@@ -154,7 +207,7 @@ static int snapshot_copy(struct backend *backend, struct raft_snapshot **ret_sna
         raft_free(snapshot);
         return RAFT_NOMEM;
     }
-    truncate_contents(known->cluster_id, known->index, contents->base);
+    backend_snapshot_contents(known->cluster_id, known->index, contents->base);
     snapshot->index = known->index;
     snapshot->term = known->term;
     snapshot->configuration_index = known->configuration_index;
@@ -171,8 +224,8 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct backend *backend = backend_of(io);
     struct backend_loaded *loaded = &backend->loaded;
     *snapshot = NULL;
-    backend->snapshot = loaded->origin; /* With its configuration */
-    loaded->origin = (struct origins_metadata){0};
+    backend->snapshot = loaded->base; /* With its configuration */
+    loaded->base = (struct segment_base){0};
     if (backend->snapshot.index > 0) {
         int rv = snapshot_copy(backend, snapshot);
         if (rv != 0) {
@@ -229,8 +282,8 @@ static int io_append(struct raft_io *io, struct raft_io_append *request,
     struct backend *backend = backend_of(io);
     for (unsigned i = 0; i < n; i++) {
         const struct raft_entry *entry = &entries[i];
-        int rv = origins_add(&backend->origins, backend->last + 1 + i, entry->term, entry->type,
-                             &entry->buf);
+        int rv = segment_bases_add(&backend->bases, backend->last + 1 + i, entry->term, entry->type,
+                                   &entry->buf);
         if (rv != 0) {
             free(append);
             return rv;
@@ -254,7 +307,7 @@ static int io_append(struct raft_io *io, struct raft_io_append *request,
 static int io_truncate(struct raft_io *io, raft_index index)
 {
     struct backend *backend = backend_of(io);
-    origins_truncate(&backend->origins, index);
+    segment_bases_truncate(&backend->bases, index);
     backend->last = index - 1;
     return 0;
 }
@@ -269,13 +322,12 @@ static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io
     }
     struct backend *backend = backend_of(io);
     raft_configuration_close(&backend->snapshot.configuration);
-    backend->snapshot =
-        (struct origins_metadata){.index = snapshot->index,
-                                  .term = snapshot->term,
-                                  .configuration = configuration,
-                                  .configuration_index = snapshot->configuration_index,
-                                  .cluster_id = state_cluster_id(backend->state)};
-    origins_settle(&backend->origins, snapshot->index);
+    backend->snapshot = (struct segment_base){.index = snapshot->index,
+                                              .term = snapshot->term,
+                                              .configuration = configuration,
+                                              .configuration_index = snapshot->configuration_index,
+                                              .cluster_id = state_cluster_id(backend->state)};
+    segment_bases_settle(&backend->bases, snapshot->index);
     log_trim(backend->log, snapshot->index,
              snapshot->index > trailing ? snapshot->index + 1 - trailing : 1);
     done(put, 0);
@@ -339,7 +391,7 @@ int backend_configuration(const struct backend *backend,
             return raft_configuration_decode(&loaded->entries[i - 1].buf, ret_configuration);
         }
     }
-    return driver_configuration_copy(&loaded->origin.configuration, ret_configuration);
+    return driver_configuration_copy(&loaded->base.configuration, ret_configuration);
 }
 
 static void stored(struct raft_io_append *request, int status)
@@ -381,35 +433,35 @@ int backend_configure(struct backend *backend, const struct raft_configuration *
                                    .type = RAFT_CHANGE,
                                    .payload = entry.buf.base,
                                    .bytes = entry.buf.len};
-        origins_truncate(&backend->origins, index); /* load_entry adds it again */
+        segment_bases_truncate(&backend->bases, index); /* load_entry adds it again */
         rv = io_status(&backend->io, load_entry(backend, index, &loaded));
     }
     raft_free(entry.buf.base);
     return rv;
 }
 
-int backend_restart(struct backend *backend, const struct origins_metadata *origin)
+int backend_restart(struct backend *backend, const struct segment_base *base)
 {
     struct raft_configuration configuration;
-    int rv = driver_configuration_copy(&origin->configuration, &configuration);
+    int rv = driver_configuration_copy(&base->configuration, &configuration);
     if (rv != 0) {
         return rv;
     }
-    if (backend->term < origin->term && (rv = io_set_term(&backend->io, origin->term)) != 0) {
+    if (backend->term < base->term && (rv = io_set_term(&backend->io, base->term)) != 0) {
         raft_configuration_close(&configuration);
         return rv;
     }
     loaded_free(&backend->loaded);
-    backend->loaded.origin = *origin;
-    backend->loaded.origin.configuration = configuration;
-    rv = origins_begin(&backend->origins, origin);
+    backend->loaded.base = *base;
+    backend->loaded.base.configuration = configuration;
+    rv = segment_bases_begin(&backend->bases, base);
     if (rv != 0) {
         return rv;
     }
-    struct log_origin described = {.index = origin->index};
-    origins_describe(&backend->origins, origin->index, origin->cluster_id, &described);
-    described.term = origin->term;
-    backend->last = origin->index;
+    struct log_origin described = {.index = base->index};
+    segment_bases_describe(&backend->bases, base->index, base->cluster_id, &described);
+    described.term = base->term;
+    backend->last = base->index;
     return io_status(&backend->io, log_restart(backend->log, &described));
 }
 
@@ -465,7 +517,7 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
                                    .snapshot_put = io_snapshot_put,
                                    .snapshot_get = io_snapshot_get};
     backend->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (backend->event_fd < 0 || origins_open(&backend->origins) != 0) {
+    if (backend->event_fd < 0 || segment_bases_open(&backend->bases) != 0) {
         snprintf(error_text, error_text_size, "%s: no memory or no descriptor", directory);
         goto fail;
     }
@@ -496,7 +548,7 @@ fail:
         log_close(backend->log);
     }
     loaded_free(&backend->loaded);
-    origins_close(&backend->origins);
+    segment_bases_close(&backend->bases);
     if (backend->event_fd >= 0) {
         close(backend->event_fd);
     }
@@ -508,7 +560,7 @@ void backend_close(struct backend *backend)
     log_close(backend->log);
     loaded_free(&backend->loaded);
     raft_configuration_close(&backend->snapshot.configuration);
-    origins_close(&backend->origins);
+    segment_bases_close(&backend->bases);
     uv_close((uv_handle_t *)&backend->readable, NULL);
     close(backend->event_fd);
 }

@@ -4,7 +4,7 @@
 #define TIERKV_RAFT_BACKEND_H
 
 #include "log/log.h"
-#include "raft/origins.h"
+#include "raft/segment_bases.h"
 
 #include <raft.h>
 #include <stdbool.h>
@@ -16,7 +16,7 @@ struct state;
 
 /* Entries that the start has read, until the driver takes them. */
 struct backend_loaded {
-    struct origins_metadata origin; /* index 0: the log begins with the first entry of all */
+    struct segment_base base; /* index 0: the log begins with the first entry of all */
     struct raft_entry *entries;
     size_t n, capacity;
     size_t batch_left; /* Free bytes in the last entry's batch */
@@ -28,9 +28,9 @@ struct backend {
     struct log *log;
     const char *directory;
     const struct state *state; /* Knows the cluster's id */
-    struct origins origins;
+    struct segment_bases bases;
     struct backend_loaded loaded;
-    struct origins_metadata snapshot; /* Where peers that lack older entries can begin */
+    struct segment_base snapshot; /* Where peers that lack older entries can begin */
     raft_term term;
     raft_id vote;
     raft_index last; /* Of the entries that were appended */
@@ -61,7 +61,7 @@ int backend_configuration(const struct backend *backend,
 bool backend_is_new(const struct backend *backend);
 /* Makes the log begin after this place, durably, and without entries. Not after io.load. 0, or a
  * RAFT_ code. */
-int backend_restart(struct backend *backend, const struct origins_metadata *origin);
+int backend_restart(struct backend *backend, const struct segment_base *base);
 /* Whether the log has this entry, or begins after it. Not after io.load. */
 bool backend_knows(const struct backend *backend, raft_index index, raft_term term);
 
@@ -71,5 +71,13 @@ int backend_read(struct backend *backend, raft_index index, size_t bytes_max, un
 
 /* Why the log can get no new file, such as ENOSPC; 0: it can. Tries again once a second. */
 int backend_trouble(struct backend *backend, uint64_t now_ms);
+
+#define BACKEND_SNAPSHOT_BYTES 24
+/* The contents of a snapshot at that index. */
+void backend_snapshot_contents(uint64_t cluster_id, raft_index index,
+                               unsigned char ret_bytes[BACKEND_SNAPSHOT_BYTES]);
+/* Whether these bytes are the manifest of a snapshot at that index, of this cluster. */
+bool backend_snapshot_check(const void *bytes, size_t n, raft_index index,
+                            const struct state *state, char *error_text, size_t error_text_size);
 
 #endif

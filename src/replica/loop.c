@@ -76,7 +76,7 @@ static bool is_watched(const struct replica *replica)
  * history nothing else could tell it of that entry. */
 static bool is_observed(const struct replica *replica)
 {
-    return is_watched(replica) || replica->locks.n > 0 || replica->historian.history == NULL;
+    return is_watched(replica) || replica->locks.n > 0 || replica->history_feed.history == NULL;
 }
 
 static void lease_changed(void *context, const struct state_lease *lease)
@@ -87,7 +87,7 @@ static void lease_changed(void *context, const struct state_lease *lease)
         locks_lease_ended(replica, lease->id);
     }
     if (lease->is_session && lease->left_ms <= STATE_LEASE_ENDS) {
-        releases_wake(&replica->releases);
+        session_orphans_wake(&replica->orphans);
     }
 }
 
@@ -117,23 +117,23 @@ static void key_changed(void *context, const struct tiers_record *record, uint64
 
 static void outcome_due(void *context, uint64_t index)
 {
-    historian_applying(context, index);
+    history_feed_applying(context, index);
 }
 
-void replica_loop_observe(struct replica *replica)
+void replica_loop_hooks_set(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
     loop->observed = is_observed(replica);
-    const struct state_observers observers = {
-        .outcomes = replica->historian.history != NULL,
-        .outcome_due = outcome_due,
-        .changes = loop->observed,
-        .lease = lease_changed,
-        .compacted = compacted,
-        .carried_out = replica->options.audit != NULL ? carried_out : NULL,
-        .key_changed = loop->trace != NULL ? key_changed : NULL,
-        .context = replica};
-    state_observe(replica->state, &observers);
+    const struct state_hooks hooks = {.outcomes = replica->history_feed.history != NULL,
+                                      .outcome_due = outcome_due,
+                                      .changes = loop->observed,
+                                      .lease = lease_changed,
+                                      .compacted = compacted,
+                                      .carried_out =
+                                          replica->options.audit != NULL ? carried_out : NULL,
+                                      .key_changed = loop->trace != NULL ? key_changed : NULL,
+                                      .context = replica};
+    state_hooks_set(replica->state, &hooks);
 }
 
 bool replica_loop_trace(struct replica *replica)
@@ -145,7 +145,7 @@ bool replica_loop_trace(struct replica *replica)
     loop->replayed_index = raft_last_index(&replica->driver.raft);
     loop->replayed_term = replica->driver.disk_term;
     loop->trace = access_lane_open(replica->options.trace);
-    replica_loop_observe(replica);
+    replica_loop_hooks_set(replica);
     return loop->trace != NULL;
 }
 
@@ -180,7 +180,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     struct replica *replica = context;
     struct state_effects effects = {0};
     if (is_observed(replica) != replica->loop.observed) {
-        replica_loop_observe(replica);
+        replica_loop_hooks_set(replica);
     }
     /* A later leader may have put another entry in the place of one that the log had. */
     replica->loop.replays =
@@ -192,12 +192,12 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
                   LOG_TEXT("cause", tiers_strerror(rv)));
         return rv;
     }
-    historian_applied(replica, index, payload->len, &effects);
+    history_feed_applied(replica, index, payload->len, &effects);
     if (replica->locks.n > 0) {
         locks_changed(replica, effects.changes, effects.n_changes);
     }
     changes_tell(replica, &effects);
-    if (effects.outcome_bytes > HISTORIAN_LARGE_BYTES) {
+    if (effects.outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
         state_effects_release(replica->state);
     }
     if (effects.members_changed) {
@@ -220,7 +220,7 @@ static size_t apply_bytes(void *context, const struct raft_buffer *payload)
 static bool apply_ready(void *context)
 {
     const struct replica *replica = context;
-    return tiers_apply_ready(replica->tiers) && !historian_is_busy(replica);
+    return tiers_apply_ready(replica->tiers) && !history_feed_is_busy(replica);
 }
 
 static bool may_stand(void *context)
@@ -236,7 +236,7 @@ static bool may_stand(void *context)
  * at most LOG_BYTES_FACTOR_MAX times log_cache_bytes, one message, and the leader's uncommitted
  * entries. The leader holds no more of those than its own log in memory.
  *
- * On a disk that is nearly full, the reserve is the limit: see fitness.c. */
+ * On a disk that is nearly full, the reserve is the limit: see health.c. */
 static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former)
 {
@@ -244,7 +244,7 @@ static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer
     if (held_bytes > LOG_BYTES_FACTOR_MAX * (size_t)replica->options.log_cache_bytes) {
         return false;
     }
-    return fitness_log_takes(replica, payload, former);
+    return health_log_takes(replica, payload, former);
 }
 
 static raft_index stored_first(void *context)
@@ -263,8 +263,8 @@ static bool manifest_fits(void *context, const void *manifest, size_t bytes, raf
                           char *error_text, size_t error_text_size)
 {
     const struct replica *replica = context;
-    return truncate_manifest_check(manifest, bytes, index, replica->state, error_text,
-                                   error_text_size);
+    return backend_snapshot_check(manifest, bytes, index, replica->state, error_text,
+                                  error_text_size);
 }
 
 static void state_changed(void *context)
@@ -307,7 +307,7 @@ static void driver_failed(void *context, const char *reason)
     leases_forget(replica, REPLICA_STOPPED);
     locks_forget(replica);
     propose_abandon(replica, REPLICA_STOPPED);
-    ask_abandon(replica, REPLICA_STOPPED);
+    forward_client_abandon(replica, REPLICA_STOPPED);
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_STOPPED);
     status_publish(replica);
@@ -400,11 +400,11 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
     }
     switch (operation->type) {
     case REPLICA_WRITE:
-        level_lower(replica, operation);
+        cluster_version_adapt(replica, operation);
         if (replica->recovery.due) { /* It would get a revision of the old cluster */
             queue_return(replica, operation, REPLICA_NO_LEADER);
-        } else if (level_check(replica, operation) != 0) {
-            queue_return(replica, operation, level_check(replica, operation));
+        } else if (cluster_version_check(replica, operation) != 0) {
+            queue_return(replica, operation, cluster_version_check(replica, operation));
         } else if (operation->wait_ms == 0 || !locks_take(replica, operation)) {
             propose_take(replica, operation);
         }
@@ -414,7 +414,7 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
         break;
     case REPLICA_HISTORY:
     case REPLICA_CHANGES:
-        historian_take(replica, operation);
+        history_feed_take(replica, operation);
         break;
     case REPLICA_LEASE_RENEW:
     case REPLICA_LEASE_GET:
@@ -450,7 +450,7 @@ static void idle_spins(uv_idle_t *idle)
 static void turn_settle(struct replica *replica)
 {
     queue_flush(&replica->queue);
-    lease_turn(&replica->lease, &replica->driver, replica_now_ms(replica));
+    leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
     if (replica->driver.closing || replica->driver.failed) {
         return;
     }
@@ -460,15 +460,15 @@ static void turn_settle(struct replica *replica)
         return;
     }
     own_member_register(replica);
-    level_turn(replica);
+    cluster_version_turn(replica);
     change_advance(replica);
     propose_resume(replica);
     catch_up_turn(replica);
     forward_turn(replica);
-    releases_turn(replica);
+    session_orphans_turn(replica);
     propose_pump(replica);
-    lease_settle(&replica->lease, &replica->driver);
-    historian_turn(replica);
+    leader_lease_settle(&replica->leader_lease, &replica->driver);
+    history_feed_turn(replica);
     status_refresh(replica);
     queue_flush(&replica->queue);
     struct replica_loop *loop = &replica->loop;
@@ -502,7 +502,7 @@ static void on_housekeeping(uv_timer_t *timer)
     if (replica->driver.closing || replica->driver.failed) {
         return;
     }
-    fitness_check(replica);
+    health_check(replica);
     leases_turn(replica);
     locks_turn(replica);
     transfer_serve_poll(replica);
@@ -532,10 +532,10 @@ static void begin_stop(struct replica *replica)
     }
     take_operations(replica);
     leases_forget(replica, REPLICA_SHUTDOWN);
-    releases_close(&replica->releases);
+    session_orphans_close(&replica->orphans);
     locks_forget(replica);
     propose_abandon(replica, REPLICA_SHUTDOWN);
-    ask_abandon(replica, REPLICA_SHUTDOWN);
+    forward_client_abandon(replica, REPLICA_SHUTDOWN);
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_SHUTDOWN);
     transfer_serve_stop(replica);

@@ -2,8 +2,8 @@
 #ifndef TIERKV_REPLICA_LOOP_H
 #define TIERKV_REPLICA_LOOP_H
 
-#include "raft/driver/driver.h"
 #include "peer/wire.h"
+#include "raft/driver/driver.h"
 #include "replica/replica.h"
 
 #include <stdatomic.h>
@@ -33,7 +33,7 @@ struct replica_loop {
     bool replays; /* The present entry is one of them */
 };
 
-/* How often the loop calls fitness_check and similar checks. */
+/* How often the loop calls health_check and similar checks. */
 #define REPLICA_HOUSEKEEPING_MS 100
 
 extern const struct driver_callbacks replica_loop_driver_callbacks;
@@ -46,7 +46,7 @@ void replica_loop_close(struct replica *replica);
 void *replica_loop_run(void *argument);
 
 /* Raft loop. Tells the state machine what is to be observed. */
-void replica_loop_observe(struct replica *replica);
+void replica_loop_hooks_set(struct replica *replica);
 /* Once the driver has started: traces the changes of all entries that the log does not have yet, if there is
  * an access trace. False: out of memory. */
 bool replica_loop_trace(struct replica *replica);

@@ -1,5 +1,5 @@
 /* Creates operations on the requester's thread, so that the Raft loop only copies bytes. */
-#include "replica/operation.h"
+#include "replica/operation_private.h"
 
 #include "base/address.h"
 #include "base/clock.h"
@@ -8,7 +8,9 @@
 #include "peer/identity.h"
 #include "replica/replica.h"
 #include "state/state.h"
+#include "state/store.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -302,4 +304,22 @@ int operation_result(struct replica_operation *operation, const struct state_res
     operation->present = result->present;
     operation->counts = result->counts;
     return status_of(result->status);
+}
+
+/* ---- The rows of leases, which state/lease.c writes ---- */
+
+#define ROW_NUMBERS_BYTES 24 /* Before the text */
+
+void replica_lease_key(uint64_t id, unsigned char ret_key[static REPLICA_LEASE_KEY_BYTES])
+{
+    uint64_t stored = htobe64(id);
+
+    ret_key[0] = STORE_ROW_LEASE;
+    memcpy(ret_key + 1, &stored, sizeof(stored));
+}
+
+const char *replica_lease_text(const void *row, size_t n, size_t *ret_n)
+{
+    *ret_n = n > ROW_NUMBERS_BYTES ? n - ROW_NUMBERS_BYTES : 0;
+    return *ret_n > 0 ? (const char *)row + ROW_NUMBERS_BYTES : "";
 }

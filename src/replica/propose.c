@@ -9,7 +9,7 @@
  * hold up other writes for one entry at a time. */
 #include "replica/propose.h"
 
-#include "replica/operation.h"
+#include "replica/operation_private.h"
 #include "replica/replica_private.h"
 
 #include <assert.h>
@@ -71,7 +71,7 @@ static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
     const struct propose *propose = &replica->propose;
     size_t n = 0;
     size_t bytes = command_entry_begin_size();
-    bool apart = fitness_deletes_apart(replica);
+    bool apart = health_deletes_apart(replica);
     for (const struct replica_operation *operation = propose->pending;
          operation != NULL && n < BATCH_OPERATIONS_MAX; operation = next_write(operation)) {
         size_t more = command_entry_item_size(operation->command_bytes);
@@ -144,8 +144,8 @@ static bool batch_submit(struct replica *replica)
     struct raft_buffer entry;
     size_t n = batch_choose(replica, &entry.len);
     size_t bytes = entry.len;
-    bool deletes = fitness_deletes_apart(replica) && propose->pending->deletes;
-    if (!fitness_reserve(replica, entry.len, deletes || propose->pending->reply == NULL)) {
+    bool deletes = health_deletes_apart(replica) && propose->pending->deletes;
+    if (!health_reserve(replica, entry.len, deletes || propose->pending->reply == NULL)) {
         return false;
     }
     entry.base = raft_malloc(entry.len);

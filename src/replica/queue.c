@@ -42,7 +42,7 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
         return ended;
     }
     bool write = operation->type == REPLICA_WRITE;
-    if (write && fitness_refuses(replica, operation->deletes)) {
+    if (write && health_refuses(replica, operation->deletes)) {
         return REPLICA_NO_SPACE;
     }
     struct queue *queue = &replica->queue;
@@ -97,7 +97,7 @@ void queue_return(struct replica *replica, struct replica_operation *operation, 
     struct queue *queue = &replica->queue;
     /* A node that was removed finds no leader, unless it is added again. */
     bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);
-    if (operation->forward && !is_lost && ask_take(replica, operation, status)) {
+    if (operation->forward && !is_lost && forward_client_take(replica, operation, status)) {
         return;
     }
     if (status == 0 && operation->type == REPLICA_WRITE && operation->everywhere) {

@@ -61,8 +61,8 @@ static void replica_free(struct replica *replica)
     }
     queue_close(&replica->queue);
     propose_close(replica);
-    ask_close(replica);
-    answer_close(replica);
+    forward_client_close(replica);
+    forward_server_close(replica);
     text_free(replica->options.directory);
     text_free(replica->options.former_directory);
     text_free(replica->options.identity_path);
@@ -88,8 +88,8 @@ static struct replica *replica_new(const struct replica_options *options)
     status_open(&replica->status);
     moved_open(&replica->moved);
     replica->tiers = options->tiers;
-    ask_open(replica);
-    answer_open(replica);
+    forward_client_open(replica);
+    forward_server_open(replica);
     if (options_copy(&replica->options, options) != 0 || queue_open(&replica->queue) != 0 ||
         propose_open(replica) != 0) {
         replica_free(replica);
@@ -114,12 +114,12 @@ static int log_continue_state(struct replica *replica, char *error_text, size_t 
         return -1;
     }
     if (!backend_knows(&replica->backend, manifest.index, manifest.term)) {
-        struct origins_metadata origin = {.index = manifest.index,
-                                          .term = manifest.term,
-                                          .configuration = manifest.configuration,
-                                          .configuration_index = manifest.configuration_index,
-                                          .cluster_id = manifest.cluster_id};
-        rv = backend_restart(&replica->backend, &origin);
+        struct segment_base base = {.index = manifest.index,
+                                    .term = manifest.term,
+                                    .configuration = manifest.configuration,
+                                    .configuration_index = manifest.configuration_index,
+                                    .cluster_id = manifest.cluster_id};
+        rv = backend_restart(&replica->backend, &base);
         if (rv != 0) {
             snprintf(error_text, error_text_size, "%s: the log cannot follow the state: %s (%s)",
                      replica->options.directory, raft_strerror(rv), replica->backend.io.errmsg);
@@ -156,17 +156,17 @@ static int restored_identity_open(struct replica *replica, char *error_text, siz
 /* The log begins after the restored state, with this node as the only voter. */
 static int restored_log_begin(struct replica *replica, raft_index applied)
 {
-    struct origins_metadata origin = {.index = applied,
-                                      .term = 1,
-                                      .configuration_index = applied,
-                                      .cluster_id = replica->options.restored_cluster_id};
-    raft_configuration_init(&origin.configuration);
-    int rv = raft_configuration_add(&origin.configuration, replica->identity.raft_id,
+    struct segment_base base = {.index = applied,
+                                .term = 1,
+                                .configuration_index = applied,
+                                .cluster_id = replica->options.restored_cluster_id};
+    raft_configuration_init(&base.configuration);
+    int rv = raft_configuration_add(&base.configuration, replica->identity.raft_id,
                                     replica->options.raft_address, RAFT_VOTER);
     if (rv == 0) {
-        rv = backend_restart(&replica->backend, &origin);
+        rv = backend_restart(&replica->backend, &base);
     }
-    raft_configuration_close(&origin.configuration);
+    raft_configuration_close(&base.configuration);
     return rv;
 }
 
@@ -258,11 +258,11 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         return -1;
     }
     /* The driver applies entries when it starts, and the history needs what they do. */
-    if (historian_open(replica) != 0) {
+    if (history_feed_open(replica) != 0) {
         snprintf(error_text, error_text_size, "the history's thread cannot be started");
         return -1;
     }
-    replica_loop_observe(replica);
+    replica_loop_hooks_set(replica);
     uv_update_time(&replica->loop.uv);
     char reason[400];
     if (driver_start(&replica->driver, reason, sizeof(reason)) != 0) {
@@ -439,9 +439,9 @@ int replica_start(const struct replica_options *options, struct replica **ret_re
     *ret_replica = replica;
     return 0;
 fail:
-    historian_stop(replica);
+    history_feed_stop(replica);
     loop_take_down(replica);
-    historian_close(replica);
+    history_feed_close(replica);
     loop_end(replica);
     replica_free(replica);
     return -1;
@@ -449,10 +449,10 @@ fail:
 
 void replica_stop(struct replica *replica)
 {
-    historian_stop(replica);
+    history_feed_stop(replica);
     replica_loop_stop(replica);
     pthread_join(replica->thread, NULL);
-    historian_close(replica);
+    history_feed_close(replica);
     loop_end(replica);
     replica_free(replica);
 }
@@ -528,4 +528,14 @@ uint64_t replica_incarnation(const struct replica *replica)
 bool replica_was_member(const struct replica *replica)
 {
     return replica->was_member;
+}
+
+struct naming_registry *replica_naming(const struct replica *replica)
+{
+    return state_naming(replica->state);
+}
+
+struct grants_registry *replica_grants(const struct replica *replica)
+{
+    return state_grants(replica->state);
 }

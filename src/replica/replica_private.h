@@ -6,31 +6,31 @@
 
 #include "command/command.h"
 #include "command/compression.h"
+#include "peer/identity.h"
 #include "raft/backend.h"
-#include "replica/catch_up.h"
 #include "raft/driver/driver.h"
-#include "raft/driver/lease.h"
-#include "replica/fitness.h"
-#include "replica/forward/answer.h"
-#include "replica/forward/ask.h"
+#include "raft/driver/leader_lease.h"
+#include "replica/forward/client.h"
 #include "replica/forward/confirm.h"
-#include "replica/historian.h"
-#include "replica/leases.h"
-#include "replica/locks.h"
+#include "replica/forward/server.h"
+#include "replica/health/catch_up.h"
+#include "replica/health/health.h"
+#include "replica/history_feed.h"
+#include "replica/lease/leases.h"
+#include "replica/lease/locks.h"
+#include "replica/lease/session_orphans.h"
 #include "replica/loop.h"
 #include "replica/members/admission.h"
-#include "replica/members/level.h"
+#include "replica/members/cluster_version.h"
 #include "replica/members/moved.h"
 #include "replica/members/own_member.h"
 #include "replica/members/recovery.h"
 #include "replica/members/steps.h"
 #include "replica/members/wrong_data.h"
-#include "peer/identity.h"
 #include "replica/propose.h"
 #include "replica/queue.h"
-#include "replica/releases.h"
 #include "replica/replica.h"
-#include "replica/status.h"
+#include "replica/status_private.h"
 #include "replica/transfer/transfer.h"
 #include "replica/truncate.h"
 #include "state/state.h"
@@ -63,27 +63,27 @@ struct replica {
     struct queue queue;       /* Operations on their way to the loop and back */
     struct status status;     /* The status for other threads */
 
-    struct driver driver;         /* Steps libraft's core */
-    struct lease lease;           /* How long leadership holds */
-    struct backend backend;       /* The log's files */
-    struct truncation truncation; /* Keeps the log short */
-    struct historian historian;   /* Feeds the history */
-    struct propose propose;       /* Writes into log entries, and results back */
-    struct ask ask;               /* Operations passed on to the leader */
-    struct answer answer;         /* The same as the leader gets them */
-    struct confirm confirm;       /* Changes of users and roles, until all members have them */
-    struct catch_up catch_up;     /* Whether this node has applied what was committed */
-    struct fitness fitness;       /* Whether this node can take writes */
-    struct leases leases;         /* How long the leases of keys still last */
-    struct locks locks;           /* Writes that wait for a lock */
-    struct releases releases;     /* Keys of sessions that have ended */
+    struct driver driver;             /* Steps libraft's core */
+    struct leader_lease leader_lease; /* How long leadership holds */
+    struct backend backend;           /* The log's files */
+    struct truncation truncation;     /* Keeps the log short */
+    struct history_feed history_feed; /* Feeds the history */
+    struct propose propose;           /* Writes into log entries, and results back */
+    struct forward_client client;     /* Operations passed on to the leader */
+    struct forward_server server;     /* The same as the leader gets them */
+    struct confirm confirm;           /* Changes of users and roles, until all members have them */
+    struct catch_up catch_up;         /* Whether this node has applied what was committed */
+    struct health health;             /* Whether this node can take writes */
+    struct leases leases;             /* How long the leases of keys still last */
+    struct locks locks;               /* Writes that wait for a lock */
+    struct session_orphans orphans;   /* Keys of sessions that have ended */
 
-    struct changes changes;       /* Changes of the membership */
-    struct own_member own_member; /* This node's row in the member table */
-    struct level level;           /* Which commands the cluster may use */
-    struct admission admission;   /* Which peers may connect */
-    struct moved moved;           /* Members found at new addresses */
-    struct recovery recovery;     /* From a lost majority */
+    struct changes changes;                 /* Changes of the membership */
+    struct own_member own_member;           /* This node's row in the member table */
+    struct cluster_version cluster_version; /* Which commands the cluster may use */
+    struct admission admission;             /* Which peers may connect */
+    struct moved moved;                     /* Members found at new addresses */
+    struct recovery recovery;               /* From a lost majority */
 
     struct transfer_serving servings[TRANSFERS_MAX]; /* The state on its way to other nodes */
     struct transfer_fetching fetching;               /* The state on its way to this node */

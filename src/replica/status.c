@@ -1,5 +1,5 @@
 /* The status of the replica for other threads: a copy that the Raft loop publishes. */
-#include "replica/status.h"
+#include "replica/status_private.h"
 
 #include "replica/replica_private.h"
 
@@ -69,7 +69,8 @@ raft_id status_leader(const struct replica *replica)
 
 bool status_leads(const struct replica *replica)
 {
-    return lease_until_ms(&replica->lease, &replica->driver) > replica_now_ms(replica);
+    return leader_lease_until_ms(&replica->leader_lease, &replica->driver) >
+           replica_now_ms(replica);
 }
 
 static void fill_contact(const struct replica *replica, raft_id id, struct replica_member *member)
@@ -148,10 +149,10 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->removed = atomic_load(&replica->status.removed);
     status->wrong_data = replica->has_wrong_data;
     status->too_far_behind = replica->catch_up.too_far_behind;
-    status->no_space = atomic_load(&replica->fitness.no_space);
-    memcpy(status->refusal, replica->fitness.refusal, sizeof(status->refusal));
-    status->disk_hangs = replica->fitness.disk_hangs;
-    status->cold_disk = replica->fitness.cold_disk;
+    status->no_space = atomic_load(&replica->health.no_space);
+    memcpy(status->refusal, replica->health.refusal, sizeof(status->refusal));
+    status->disk_hangs = replica->health.disk_hangs;
+    status->cold_disk = replica->health.cold_disk;
     status->registered = own_member_is_registered(replica);
     const struct raft_configuration *configuration = &driver->raft.configuration;
     status->empty =
@@ -169,7 +170,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->proposed_log_bytes = replica->propose.proposed_log_bytes;
     status->read_rounds = driver->read_rounds;
     status->elections = driver->elections;
-    historian_status(replica, status);
+    history_feed_status(replica, status);
     for (unsigned i = 0; i < configuration->n && status->n_members < REPLICA_MEMBERS_MAX; i++) {
         fill_member(replica, &configuration->servers[i], &status->members[status->n_members++]);
     }
@@ -178,14 +179,14 @@ static void status_fill(const struct replica *replica, struct replica_status *st
 /* Renews the lease for other threads. True: leadership began or ended. */
 static bool leadership_renew(struct replica *replica)
 {
-    uint64_t until_ms = lease_until_ms(&replica->lease, &replica->driver);
+    uint64_t until_ms = leader_lease_until_ms(&replica->leader_lease, &replica->driver);
     uint64_t before_ms = atomic_exchange(&replica->status.leads_until_ms, until_ms);
     return (until_ms != 0) != (before_ms != 0);
 }
 
 void status_publish(struct replica *replica)
 {
-    lease_turn(&replica->lease, &replica->driver, replica_now_ms(replica));
+    leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
     struct replica_status latest;
     status_fill(replica, &latest);
     struct status *status = &replica->status;
@@ -226,7 +227,7 @@ void status_refresh(struct replica *replica)
 static bool has_lapsed(const struct replica *replica, uint64_t now_ms)
 {
     uint64_t until_ms = atomic_load_explicit(&replica->status.leads_until_ms, memory_order_acquire);
-    return until_ms != 0 && until_ms != LEASE_FOR_EVER && now_ms >= until_ms;
+    return until_ms != 0 && until_ms != LEADER_LEASE_FOR_EVER && now_ms >= until_ms;
 }
 
 /* The version must change when the lease runs out, although no thread increments it then. */
@@ -258,7 +259,7 @@ void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk)
 
 uint64_t replica_status_version(const struct replica *replica)
 {
-    return version_at(replica, lease_clock_ms());
+    return version_at(replica, leader_lease_clock_ms());
 }
 
 /* Brings the copy up to date: time has passed since the Raft loop published it. */
@@ -299,7 +300,7 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
     const struct status *status = &replica->status;
     /* Read the version first. If the status is newer than its version, the caller only copies it once
      * more. */
-    uint64_t now_ms = lease_clock_ms();
+    uint64_t now_ms = leader_lease_clock_ms();
     uint64_t version = version_at(replica, now_ms);
     pthread_mutex_t *mutex = (pthread_mutex_t *)(uintptr_t)&status->mutex;
     pthread_mutex_lock(mutex);
@@ -318,7 +319,8 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
 bool replica_is_leader(const struct replica *replica)
 {
     uint64_t until_ms = atomic_load_explicit(&replica->status.leads_until_ms, memory_order_acquire);
-    return until_ms == LEASE_FOR_EVER || (until_ms != 0 && lease_clock_ms() < until_ms);
+    return until_ms == LEADER_LEASE_FOR_EVER ||
+           (until_ms != 0 && leader_lease_clock_ms() < until_ms);
 }
 
 const char *replica_role_name(enum replica_role role)

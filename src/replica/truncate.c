@@ -8,63 +8,7 @@
 
 #include "base/disk.h"
 
-#include <endian.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/statvfs.h>
-
-#define CONTENTS_MAGIC   0x4d564b54u /* "TKVM" */
-#define CONTENTS_VERSION 1
-
-/* The contents of a snapshot: the engine holds the state of this index. Little-endian. */
-struct contents {
-    uint32_t magic;
-    uint32_t version;
-    uint64_t cluster_id;
-    uint64_t index;
-};
-_Static_assert(sizeof(struct contents) == TRUNCATE_CONTENTS_BYTES, "as declared");
-
-void truncate_contents(uint64_t cluster_id, raft_index index,
-                       unsigned char ret_bytes[TRUNCATE_CONTENTS_BYTES])
-{
-    struct contents contents = {.magic = htole32(CONTENTS_MAGIC),
-                                .version = htole32(CONTENTS_VERSION),
-                                .cluster_id = htole64(cluster_id),
-                                .index = htole64(index)};
-    memcpy(ret_bytes, &contents, sizeof(contents));
-}
-
-bool truncate_manifest_check(const void *bytes, size_t n, raft_index index,
-                             const struct state *state, char *error_text, size_t error_text_size)
-{
-    struct contents manifest;
-    if (n < sizeof(manifest)) {
-        goto damaged;
-    }
-    memcpy(&manifest, bytes, sizeof(manifest));
-    if (le32toh(manifest.magic) != CONTENTS_MAGIC) {
-        goto damaged;
-    }
-    if (le32toh(manifest.version) != CONTENTS_VERSION) {
-        snprintf(error_text, error_text_size,
-                 "the log's snapshot has version %u, which is not known",
-                 le32toh(manifest.version));
-        return false;
-    }
-    if (le64toh(manifest.index) != index) {
-        goto damaged;
-    }
-    if (le64toh(manifest.cluster_id) != state_cluster_id(state) &&
-        le64toh(manifest.cluster_id) != state_cluster_id_before(state)) {
-        snprintf(error_text, error_text_size, "the log and the state belong to different clusters");
-        return false;
-    }
-    return true;
-damaged:
-    snprintf(error_text, error_text_size, "the log's snapshot is damaged");
-    return false;
-}
 
 static size_t entry_bytes(const struct log_cache *log, raft_index index)
 {
@@ -181,7 +125,7 @@ void truncate_log_if_long(struct replica *replica)
     /* What a transfer needed goes once it has ended, even if no write follows. */
     if (wanted == UINT64_MAX &&
         log_bytes(replica->backend.log) > replica->options.log_retained_bytes) {
-        raft_index history = historian_wants(replica, false);
+        raft_index history = history_feed_wants(replica, false);
         log_trim(replica->backend.log, 0,
                  history < driver->log.first ? history : driver->log.first);
     }
@@ -189,7 +133,7 @@ void truncate_log_if_long(struct replica *replica)
         return;
     }
     if (needs_flush(replica)) {
-        (void)historian_wants(replica, true); /* The engine may wait for the history */
+        (void)history_feed_wants(replica, true); /* The engine may wait for the history */
         truncate_flush_ask(replica, &replica->truncation.flush_asked);
     }
     /* When the received state is complete, it may be older than the durable state here. It then
@@ -211,9 +155,9 @@ void truncate_log_if_long(struct replica *replica)
         return; /* It would free nothing */
     }
     wanted = disk_has_room(replica) ? wanted : UINT64_MAX;
-    raft_index history = historian_wants(replica, true);
-    unsigned char contents[TRUNCATE_CONTENTS_BYTES];
-    truncate_contents(state_cluster_id(replica->state), index, contents);
+    raft_index history = history_feed_wants(replica, true);
+    unsigned char contents[BACKEND_SNAPSHOT_BYTES];
+    backend_snapshot_contents(state_cluster_id(replica->state), index, contents);
     driver_snapshot(driver, index, trailing, history < wanted ? history : wanted, contents,
                     sizeof(contents));
 }

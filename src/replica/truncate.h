@@ -4,11 +4,9 @@
 
 #include <raft.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-struct state;
 struct replica;
 
 /* Only truncate.c writes it. */
@@ -26,13 +24,5 @@ size_t truncate_log_bytes(const struct replica *replica);
 /* Asks the engine for a flush, once for each of its flushes. *asked belongs to the caller: 1 + the
  * durable index at its last request; 0: none yet. */
 void truncate_flush_ask(const struct replica *replica, raft_index *asked);
-
-#define TRUNCATE_CONTENTS_BYTES 24
-/* The contents of a snapshot at that index. */
-void truncate_contents(uint64_t cluster_id, raft_index index,
-                       unsigned char ret_bytes[TRUNCATE_CONTENTS_BYTES]);
-/* Whether these bytes are the manifest of a snapshot at that index, of this cluster. */
-bool truncate_manifest_check(const void *bytes, size_t n, raft_index index,
-                             const struct state *state, char *error_text, size_t error_text_size);
 
 #endif

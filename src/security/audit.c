@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "command/signature.h"
-#include "naming/draft.h"
+#include "naming/catalog_txn.h"
 #include "security/audit_file.h"
 #include "security/grant_json.h"
 

@@ -5,7 +5,7 @@
  * never becomes durable.
  *
  * The result depends only on the state and the entry: not on a clock, on random numbers, or on the
- * tier of a key. A command that changes nothing takes no revision. On level 0, where nodes of
+ * tier of a key. A command that changes nothing takes no revision. At cluster version 0, where nodes of
  * release 0.1 apply the same entries, every write takes one. */
 #include "command/codec.h"
 #include "command/compression.h"
@@ -22,27 +22,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_KEY     "level"
-#define COMPACTED_KEY "compacted"
+#define CLUSTER_VERSION_KEY "level"
+#define COMPACTED_KEY       "compacted"
 /* Revisions that a reset of the cluster leaves out if it names none, as those of release 0.2 */
-#define RESET_LEAP      1000000
-#define LEVEL_OF_LIMITS 2
+#define RESET_BUMP        1000000
+#define VERSION_OF_LIMITS 2
 
 struct state {
     struct store store;
     struct command_decompressor *decompressor;
-    uint64_t level;
-    uint64_t compacted;   /* See COMMAND_COMPACT */
-    uint64_t index;       /* Of the current entry */
-    uint64_t leap_last;   /* Of the current COMMAND_CLUSTER_RESET */
-    bool members_changed; /* It has changed the cluster */
-    bool is_repeated;     /* The current command has got the result of an earlier one */
+    uint64_t cluster_version;
+    uint64_t compacted;    /* See COMMAND_COMPACT */
+    uint64_t index;        /* Of the current entry */
+    uint64_t skipped_last; /* Of the current COMMAND_CLUSTER_RESET */
+    bool members_changed;  /* It has changed the cluster */
+    bool is_repeated;      /* The current command has got the result of an earlier one */
     struct cluster cluster;
     struct access access;
     struct names names;
     struct requests requests;
     struct effects effects;
-    struct state_observers observers;
+    struct state_hooks hooks;
 };
 
 /* ---- Open and close ---- */
@@ -55,14 +55,14 @@ static bool row_has_key(const struct tiers_row *row, const char *key)
 static int row_load(void *context, const struct tiers_row *row)
 {
     struct state *state = context;
-    bool is_level = row_has_key(row, LEVEL_KEY);
-    if (is_level || row_has_key(row, COMPACTED_KEY)) {
+    bool is_cluster_version = row_has_key(row, CLUSTER_VERSION_KEY);
+    if (is_cluster_version || row_has_key(row, COMPACTED_KEY)) {
         if (row->value_len != COMMAND_ID_BYTES || row->value == NULL) {
             return TIERS_CORRUPT;
         }
         uint64_t number = command_id_decode(row->value);
-        *(is_level ? &state->level : &state->compacted) = number;
-        return is_level && number > COMMAND_LEVEL_NOW ? TIERS_VERSION : 0;
+        *(is_cluster_version ? &state->cluster_version : &state->compacted) = number;
+        return is_cluster_version && number > COMMAND_CLUSTER_VERSION_NOW ? TIERS_VERSION : 0;
     }
     if (store_load(&state->store, row->key, row->key_len)) {
         return 0;
@@ -83,12 +83,11 @@ int state_open(struct tiers *tiers, struct state **ret_state)
     int error = state->decompressor != NULL
                     ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
                     : TIERS_NO_MEMORY;
-    state->store.has_limits = state->level >= LEVEL_OF_LIMITS;
+    state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
     error = error == 0 ? access_open(&state->access, &state->store) : error;
     if (error == 0) {
-        error =
-            names_open(&state->names, &state->store, &state->observers, &state->cluster.members);
+        error = names_open(&state->names, &state->store, &state->hooks, &state->cluster.members);
     }
     if (error != 0) {
         state_close(state);
@@ -110,15 +109,15 @@ void state_close(struct state *state)
 
 static void compacted_tell(const struct state *state)
 {
-    if (state->observers.compacted != NULL) {
-        state->observers.compacted(state->observers.context, state->compacted);
+    if (state->hooks.compacted != NULL) {
+        state->hooks.compacted(state->hooks.context, state->compacted);
     }
 }
 
-void state_observe(struct state *state, const struct state_observers *observers)
+void state_hooks_set(struct state *state, const struct state_hooks *hooks)
 {
-    state->observers = *observers;
-    effects_want(&state->effects, state->store.tiers, observers);
+    state->hooks = *hooks;
+    effects_want(&state->effects, state->store.tiers, hooks);
     compacted_tell(state);
 }
 
@@ -137,14 +136,14 @@ uint64_t state_grants_version(const struct state *state)
     return state->access.grants->version;
 }
 
-unsigned state_level(const struct state *state)
+unsigned state_cluster_version(const struct state *state)
 {
-    return (unsigned)state->level;
+    return (unsigned)state->cluster_version;
 }
 
 size_t state_members_max(const struct state *state)
 {
-    return state->level == 0 ? 16 : STATE_MEMBERS_MAX;
+    return state->cluster_version == 0 ? 16 : STATE_MEMBERS_MAX;
 }
 
 const struct command_member *state_members(const struct state *state, size_t *ret_n)
@@ -206,7 +205,7 @@ static void prefetch_commands(const struct state *state, struct command_entry_vi
 static int apply_write(struct state *state, struct command_view *command)
 {
     struct store *store = &state->store;
-    if (state->level == 0) {
+    if (state->cluster_version == 0) {
         (void)store_revision(store);
     }
     for (size_t i = 0; i < command->n_ops; i++) {
@@ -276,8 +275,8 @@ static int apply_lease(struct state *state, struct command_view *command, int *r
             error = lease_end(&state->store, command_id_decode(op.key), &lease, ret_status);
         }
         if (error == 0 && (*ret_status == 0 || *ret_status == STATE_MORE) &&
-            state->observers.lease != NULL) {
-            state->observers.lease(state->observers.context, &lease);
+            state->hooks.lease != NULL) {
+            state->hooks.lease(state->hooks.context, &lease);
         }
         if (error == 0 && *ret_status == 0) {
             error = names_lease_changed(&state->names, &lease);
@@ -288,10 +287,10 @@ static int apply_lease(struct state *state, struct command_view *command, int *r
 
 /* The cluster goes on without writes that its other members had. Clients may know their revisions. If they
  * were given again, a watch after such a revision would miss changes, and an old ETag could match. */
-static void reset_leap(struct state *state)
+static void reset_bump_revision(struct state *state)
 {
-    const uint64_t fixed = state->level > 0 ? state->store.revision + RESET_LEAP : 0;
-    tiers_revision_skip(state->store.tiers, state->leap_last != 0 ? state->leap_last : fixed);
+    const uint64_t fixed = state->cluster_version > 0 ? state->store.revision + RESET_BUMP : 0;
+    tiers_revision_skip(state->store.tiers, state->skipped_last != 0 ? state->skipped_last : fixed);
     state->effects.changes_lost = true;
 }
 
@@ -320,7 +319,7 @@ static int cluster_change(void *context, const char *key, const void *value, siz
     int error = value != NULL ? store_row_put(store, key, strlen(key), value, bytes)
                               : store_row_delete(store, key, strlen(key));
     if (strcmp(key, CLUSTER_KEY_BEFORE) == 0) {
-        reset_leap(state);
+        reset_bump_revision(state);
     } else if (strcmp(key, CLUSTER_KEY) == 0) {
         naming_registry_forget(state->names.registry, store->revision);
     }
@@ -334,21 +333,22 @@ static uint64_t flags_of(struct command_view command)
     return op.flags;
 }
 
-static int apply_level(struct state *state, struct command_view *command)
+static int apply_cluster_version(struct state *state, struct command_view *command)
 {
     struct command_op op;
     command_view_next(command, &op);
-    uint64_t level = command_id_decode(op.key);
-    if (level <= state->level) {
+    uint64_t cluster_version = command_id_decode(op.key);
+    if (cluster_version <= state->cluster_version) {
         return 0;
     }
-    if (level > COMMAND_LEVEL_NOW) {
+    if (cluster_version > COMMAND_CLUSTER_VERSION_NOW) {
         return TIERS_VERSION;
     }
-    state->level = level;
-    state->store.has_limits = level >= LEVEL_OF_LIMITS;
+    state->cluster_version = cluster_version;
+    state->store.has_limits = cluster_version >= VERSION_OF_LIMITS;
     state->members_changed = true;
-    return store_row_put(&state->store, LEVEL_KEY, strlen(LEVEL_KEY), op.key, op.key_len);
+    return store_row_put(&state->store, CLUSTER_VERSION_KEY, strlen(CLUSTER_VERSION_KEY), op.key,
+                         op.key_len);
 }
 
 static int apply_compact(struct state *state, struct command_view *command, int *ret_status)
@@ -372,7 +372,7 @@ static int apply_command(struct state *state, struct command_view *command,
     state->is_repeated = false;
     store_command(&state->store);
     state->store.time_ms = command->time_ms;
-    if (command->type > COMMAND_LEVEL && state->level == 0) {
+    if (command->type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) {
         ret_result->status = STATE_TOO_EARLY;
         ret_result->revision = state->store.revision;
         return 0;
@@ -397,14 +397,14 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_COMPACT:
         error = apply_compact(state, command, &ret_result->status);
         break;
-    case COMMAND_LEVEL:
-        error = apply_level(state, command);
+    case COMMAND_CLUSTER_VERSION:
+        error = apply_cluster_version(state, command);
         break;
     case COMMAND_MEMBER_SET:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_CLUSTER_INIT:
     case COMMAND_CLUSTER_RESET:
-        state->leap_last = flags_of(*command);
+        state->skipped_last = flags_of(*command);
         state->cluster.members_max = state_members_max(state);
         error = cluster_apply(&state->cluster, command, cluster_change, state, &ret_result->status);
         error = error == 0 ? names_members_changed(&state->names, &state->cluster.members) : error;
@@ -476,10 +476,10 @@ static int apply_commands(struct state *state, struct command_entry_view view,
         const struct command_view whole = command;
         struct state_result result;
         error = apply_command(state, &command, &result);
-        if (state->observers.carried_out != NULL && error == 0 && result.status == 0 &&
+        if (state->hooks.carried_out != NULL && error == 0 && result.status == 0 &&
             !state->is_repeated) {
-            state->observers.carried_out(state->observers.context, state->index, (uint32_t)i,
-                                         &whole, result.revision);
+            state->hooks.carried_out(state->hooks.context, state->index, (uint32_t)i, &whole,
+                                     result.revision);
         }
         effects_order(&state->effects, command.type);
         if (error == 0 && results != NULL && i < n_results) {
@@ -512,8 +512,8 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     store_entry(&state->store);
     names_begin(&state->names, index);
     effects_begin(&state->effects, view);
-    if (state->effects.needed && state->observers.outcome_due != NULL) {
-        state->observers.outcome_due(state->observers.context, index);
+    if (state->effects.needed && state->hooks.outcome_due != NULL) {
+        state->hooks.outcome_due(state->hooks.context, index);
     }
     tiers_apply_begin(state->store.tiers, index);
     error = apply_commands(state, view, results, n_results);

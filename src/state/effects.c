@@ -51,8 +51,7 @@ static void changes_release(struct effects *effects)
     effects->changes_lost = false;
 }
 
-void effects_want(struct effects *effects, struct tiers *tiers,
-                  const struct state_observers *wanted)
+void effects_want(struct effects *effects, struct tiers *tiers, const struct state_hooks *wanted)
 {
     effects->tiers = tiers;
     effects->wanted = *wanted;

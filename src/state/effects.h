@@ -10,7 +10,7 @@
 struct effects {
     struct tiers *tiers;
     bool observes; /* The engine reports changes */
-    struct state_observers wanted;
+    struct state_hooks wanted;
     bool needed;      /* The history needs the outcome of the present entry */
     uint32_t command; /* The present one */
     uint64_t time_ms; /* Of that command */
@@ -21,8 +21,7 @@ struct effects {
     bool changes_lost;
 };
 
-void effects_want(struct effects *effects, struct tiers *tiers,
-                  const struct state_observers *wanted);
+void effects_want(struct effects *effects, struct tiers *tiers, const struct state_hooks *wanted);
 void effects_free(struct effects *effects);
 
 void effects_begin(struct effects *effects, struct command_entry_view entry);

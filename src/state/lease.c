@@ -190,8 +190,8 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
                      &(struct key_each){.visit = visit, .context = context});
 }
 
-/* From level 2 on: of the keys in one part, if a lease cannot end at once. A part has keys from everywhere, and the
- * engine holds a page for each of them until it has flushed the entry. */
+/* From cluster version 2 on: of the keys in one part, if a lease cannot end at once. A part has keys from
+ * everywhere, and the engine holds a page for each of them until it has flushed the entry. */
 #define PART_BYTES (1u << 20)
 /* Keys that are longer on average end at once only if they fit into four parts. */
 #define LONG_KEY_BYTES (COMMAND_DELETED_BYTES_MAX / COMMAND_RANGE_KEYS_MAX)

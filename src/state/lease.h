@@ -1,6 +1,6 @@
 /* Leases, and keys that end. A lease is a row in TIERS_SPACE_SYSTEM: its key is "L" and the id,
  * big-endian. The value is struct lease_row, then the owner's text. No clock: the leader says when
- * a lease or a key is over (replica/leases.c). Leases take no revision; the end of their keys does,
+ * a lease or a key is over (replica/lease/leases.c). Leases take no revision; the end of their keys does,
  * and so do sessions.
  * Raft loop. */
 #ifndef TIERKV_STATE_LEASE_H

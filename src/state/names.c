@@ -1,7 +1,7 @@
 /* See names.h. */
 #include "state/names.h"
 
-#include "naming/draft.h"
+#include "naming/catalog_txn.h"
 #include "state/lease.h"
 
 #include <assert.h>
@@ -50,12 +50,12 @@ static int row_load(void *context, const struct tiers_row *row)
     return naming_catalog_add(context, &item) ? 0 : TIERS_NO_MEMORY;
 }
 
-int names_open(struct names *names, struct store *store, const struct state_observers *observers,
+int names_open(struct names *names, struct store *store, const struct state_hooks *hooks,
                const struct member_table *members)
 {
     static const char from = STORE_ROW_NAMING, to = STORE_ROW_NAMING + 1;
     *names = (struct names){
-        .store = store, .observers = observers, .registry = naming_registry_new(store->revision)};
+        .store = store, .hooks = hooks, .registry = naming_registry_new(store->revision)};
     if (names->registry == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -96,8 +96,8 @@ static uint64_t timer_new(void *context)
 
 static void lease_tell(const struct names *names, const struct state_lease *lease, int status)
 {
-    if ((status == 0 || status == STATE_MORE) && names->observers->lease != NULL) {
-        names->observers->lease(names->observers->context, lease);
+    if ((status == 0 || status == STATE_MORE) && names->hooks->lease != NULL) {
+        names->hooks->lease(names->hooks->context, lease);
     }
 }
 
@@ -177,32 +177,32 @@ static int change_store(struct names *names, const struct naming_change *change)
     return error;
 }
 
-static struct naming_draft draft_begin(struct names *names)
+static struct catalog_txn catalog_begin(struct names *names)
 {
-    return (struct naming_draft){.catalog = naming_catalog_copy(&names->stored),
-                                 .members = &names->members,
-                                 .revision = names->store->revision + !names->store->taken,
-                                 .timer_new = timer_new,
-                                 .context = names};
+    return (struct catalog_txn){.catalog = naming_catalog_copy(&names->stored),
+                                .members = &names->members,
+                                .revision = names->store->revision + !names->store->taken,
+                                .timer_new = timer_new,
+                                .context = names};
 }
 
-static int draft_store(struct names *names, struct naming_draft *draft)
+static int catalog_store(struct names *names, struct catalog_txn *txn)
 {
-    naming_draft_end(draft);
-    if (draft->failed) {
+    catalog_txn_end(txn);
+    if (txn->failed) {
         return TIERS_NO_MEMORY;
     }
     naming_catalog_free(&names->stored);
-    names->stored = naming_catalog_copy(&draft->catalog);
-    names->changed = names->changed || draft->n_changes > 0;
+    names->stored = naming_catalog_copy(&txn->catalog);
+    names->changed = names->changed || txn->n_changes > 0;
     int error = 0;
-    for (size_t i = 0; i < draft->n_changes && error == 0; i++) {
-        error = change_store(names, &draft->changes[i]);
+    for (size_t i = 0; i < txn->n_changes && error == 0; i++) {
+        error = change_store(names, &txn->changes[i]);
     }
     return error;
 }
 
-static int step_apply(struct names *names, struct naming_draft *draft, const struct command_op *op,
+static int step_apply(struct names *names, struct catalog_txn *txn, const struct command_op *op,
                       struct state_result *result)
 {
     struct naming_item item;
@@ -216,34 +216,34 @@ static int step_apply(struct names *names, struct naming_draft *draft, const str
             result->status = STATE_NO_LEASE;
             return error;
         }
-        refusal = naming_draft_step(draft, *(const unsigned char *)op->key, &item);
+        refusal = catalog_txn_step(txn, *(const unsigned char *)op->key, &item);
     }
-    if (draft->is_too_large) {
+    if (txn->is_too_large) {
         result->status = STATE_TOO_MANY;
         return 0;
     }
     result->status = refusal == NAMING_ACCEPTED ? 0 : STATE_REFUSED;
     result->present = refusal;
-    return draft->failed ? TIERS_NO_MEMORY : 0;
+    return txn->failed ? TIERS_NO_MEMORY : 0;
 }
 
 int names_apply(struct names *names, struct command_view command, struct state_result *ret_result)
 {
-    struct naming_draft draft = draft_begin(names);
+    struct catalog_txn txn = catalog_begin(names);
     int error = 0;
-    draft.changes_max = names->store->has_limits ? COMMAND_RANGE_KEYS_MAX : 0;
+    txn.changes_max = names->store->has_limits ? COMMAND_RANGE_KEYS_MAX : 0;
     for (uint32_t i = 0; i < command.n_ops && error == 0 && ret_result->status == 0; i++) {
         struct command_op op;
         command_view_next(&command, &op);
-        error = op.type != COMMAND_OP_REQUEST ? step_apply(names, &draft, &op, ret_result) : 0;
+        error = op.type != COMMAND_OP_REQUEST ? step_apply(names, &txn, &op, ret_result) : 0;
         ret_result->refused_at = ret_result->status != 0 ? i : 0;
     }
     if (error == 0 && ret_result->status == 0) {
-        draft.changes_max = 0; /* What follows removes at most one node for each change */
-        error = draft_store(names, &draft);
+        txn.changes_max = 0; /* What follows removes at most one node for each change */
+        error = catalog_store(names, &txn);
     }
-    names->store->entry_work += draft.n_changes;
-    naming_draft_free(&draft);
+    names->store->entry_work += txn.n_changes;
+    catalog_txn_free(&txn);
     return error;
 }
 
@@ -253,11 +253,11 @@ int names_lease_changed(struct names *names, const struct state_lease *lease)
     if (lease->left_ms != 0 || naming_find_lease(&names->stored, lease->id) == NULL) {
         return 0;
     }
-    struct naming_draft draft = draft_begin(names);
-    naming_draft_lease_ended(&draft, lease->id);
-    const int error = draft_store(names, &draft);
-    names->store->entry_work += draft.n_changes;
-    naming_draft_free(&draft);
+    struct catalog_txn txn = catalog_begin(names);
+    catalog_txn_lease_ended(&txn, lease->id);
+    const int error = catalog_store(names, &txn);
+    names->store->entry_work += txn.n_changes;
+    catalog_txn_free(&txn);
     return error;
 }
 

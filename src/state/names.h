@@ -16,15 +16,15 @@
 
 struct names {
     struct store *store;
-    const struct state_observers *observers;
+    const struct state_hooks *hooks;
     struct naming_registry *registry; /* Others may read this member */
     struct naming_catalog stored, members;
     bool changed;   /* Since the last publication */
     uint64_t timer; /* From which the id of the next one is made */
 };
 
-/* Reads the rows. `store` and `observers` are borrowed. names_close() follows a failure, too. */
-int names_open(struct names *names, struct store *store, const struct state_observers *observers,
+/* Reads the rows. `store` and `hooks` are borrowed. names_close() follows a failure, too. */
+int names_open(struct names *names, struct store *store, const struct state_hooks *hooks,
                const struct member_table *members);
 void names_close(struct names *names);
 

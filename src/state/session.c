@@ -18,8 +18,8 @@ int session_orphan_add(struct store *store, uint64_t lease, const void *key, siz
     return store_row_put(store, row, sizeof(row), key, key_len);
 }
 
-int session_orphans(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
-                    int (*visit)(void *context, const struct tiers_row *row), void *context)
+int session_orphan_rows(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
+                        int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     static const unsigned char first[STORE_ROW_KEY_BYTES] = {STORE_ROW_ORPHAN};
     static const unsigned char end[] = {STORE_ROW_ORPHAN + 1};

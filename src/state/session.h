@@ -2,7 +2,7 @@
  *
  * A key that outlives the session that held it is free at once, but its record still names the session.
  * Applying reads no value, so it cannot write the key anew. The key becomes an *orphan*, and the leader writes
- * it (replica/releases.h). Any write of the key ends that.
+ * it (replica/lease/session_orphans.h). Any write of the key ends that.
  *
  * Nobody acquires a key during its *lock delay*, whether the key stays or not. The delay is measured by the times
  * in the commands. The rows, as in store.h:
@@ -20,8 +20,8 @@
 int session_orphan_add(struct store *store, uint64_t lease, const void *key, size_t key_len);
 int session_has_orphans(const struct store *store, uint64_t lease, bool *ret_has);
 /* Calls `visit` for the rows of orphans from that row on, as tiers_scan does. NULL: from the first. */
-int session_orphans(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
-                    int (*visit)(void *context, const struct tiers_row *row), void *context);
+int session_orphan_rows(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
+                        int (*visit)(void *context, const struct tiers_row *row), void *context);
 
 int session_delay_begin(struct store *store, const void *key, size_t key_len, uint64_t delay_ms);
 int session_is_delayed(const struct store *store, const void *key, size_t key_len,

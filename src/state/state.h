@@ -24,7 +24,7 @@ enum state_status {
     STATE_LEASE_EXISTS, /* The id is taken */
     STATE_TOO_MANY,     /* It would touch too many keys: see COMMAND_RANGE_KEYS_MAX */
     STATE_MORE,         /* LEASE_END: has ended many keys; the leader repeats it for the others */
-    STATE_TOO_EARLY,    /* Not all members know this command: see COMMAND_LEVEL */
+    STATE_TOO_EARLY,    /* Not all members know this command: see COMMAND_CLUSTER_VERSION */
     STATE_POSTPONED,    /* The entry has done enough work; the leader proposes the command again */
 };
 
@@ -62,7 +62,7 @@ int state_open(struct tiers *tiers, struct state **ret_state);
 void state_close(struct state *state);
 
 /* What others want to know of each entry. All may be NULL or false. */
-struct state_observers {
+struct state_hooks {
     void *context;
     /* A lease was set, its remaining time was noted, or it ended (left_ms is 0). */
     void (*lease)(void *context, const struct state_lease *lease);
@@ -79,12 +79,12 @@ struct state_observers {
     bool outcomes; /* See state_effects */
     bool changes;
 };
-void state_observe(struct state *state, const struct state_observers *observers);
+void state_hooks_set(struct state *state, const struct state_hooks *hooks);
 
 /* What an entry has done. Valid until the next one is applied. */
 struct state_effects {
     uint64_t revision;    /* The store's after the entry */
-    bool members_changed; /* The member table, the cluster id or the level */
+    bool members_changed; /* The member table, the cluster id or the cluster version */
     /* If wanted: see command/outcome.h. NULL: there was no memory */
     const void *outcome;
     size_t outcome_bytes;
@@ -123,9 +123,9 @@ uint64_t state_cluster_id_before(const struct state *state);
 /* Whether the cluster had given this revision to a write that the last reset has lost, if to any.
  * *ret_oldest is the first revision after the reset. Not while an entry is applied. */
 bool state_revision_is_lost(struct state *state, uint64_t revision, uint64_t *ret_oldest);
-/* Of the commands that may be used: see COMMAND_LEVEL. */
-unsigned state_level(const struct state *state);
-/* How many members the table takes on this level. */
+/* Of the commands that may be used: see COMMAND_CLUSTER_VERSION. */
+unsigned state_cluster_version(const struct state *state);
+/* How many members the table takes at this cluster version. */
 size_t state_members_max(const struct state *state);
 
 /* Raft loop. Counts the changes of users and roles. */

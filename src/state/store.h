@@ -7,9 +7,9 @@
  *   "X", expires_ms, XXH3-128 of the key   keys that end at that time
  *
  * Some commands are small, but touch many keys: ranges, the end of a lease, changes of services and of users.
- * From level 2 on, each of them has a limit, and they count their work in keys. Once an entry has done
+ * From cluster version 2 on, each of them has a limit, and they count their work in keys. Once an entry has done
  * STORE_ENTRY_WORK, the remaining ones get STATE_POSTPONED. All nodes must count alike: other numbers need
- * another level.
+ * another cluster version.
  *
  * Numbers in keys are big-endian, so that the rows are in their order. Functions return 0 or a
  * TIERS_ code, which is fatal. Raft loop. */
@@ -28,7 +28,7 @@ struct store {
     bool taken;                /* The present command has taken it */
     uint64_t expires_first_ms; /* No key ends before */
     bool bound;        /* Some key may have claims or an end. Before, no row has to be looked for */
-    bool has_limits;   /* The level is 2 or higher */
+    bool has_limits;   /* The cluster version is 2 or higher */
     bool has_swept;    /* The present entry has removed the lock delays that are over */
     size_t entry_work; /* Of the present entry */
     size_t n_ended, ended_bytes; /* Keys that leases have given up in the present command */

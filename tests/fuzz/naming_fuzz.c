@@ -35,7 +35,7 @@ static void line_translate(struct form *form, const uint8_t *line, size_t n)
     }
 }
 
-static void line_apply(struct naming_draft *draft, const uint8_t *line, size_t n)
+static void line_apply(struct catalog_txn *txn, const uint8_t *line, size_t n)
 {
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
@@ -46,16 +46,16 @@ static void line_apply(struct naming_draft *draft, const uint8_t *line, size_t n
         struct naming_item item;
         const bool is_valid = naming_item_decode(op->value, op->value_len, &item);
         assert(is_valid && command_size(COMMAND_NAMING, op, 1) > 0);
-        (void)naming_draft_step(draft, *(const unsigned char *)op->key, &item);
+        (void)catalog_txn_step(txn, *(const unsigned char *)op->key, &item);
     }
     h2o_mem_clear_pool(&pool);
 }
 
-static void answer_check(const struct naming_draft *draft, enum naming_subject subject,
+static void answer_check(const struct catalog_txn *txn, enum naming_subject subject,
                          enum render_shape shape)
 {
     const struct naming_query query = {.subject = subject, .name = "n"};
-    struct text json = render_answer(&draft->catalog, &query, shape, "dc1");
+    struct text json = render_answer(&txn->catalog, &query, shape, "dc1");
     json_t *root = json_loadb(json.bytes, json.n, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
     assert(root != NULL);
     json_decref(root);
@@ -72,20 +72,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     static const struct naming_catalog members;
     uint64_t timer = NAMING_TIMER_FIRST;
-    struct naming_draft draft = {.members = &members, .timer_new = timer_new, .context = &timer};
+    struct catalog_txn txn = {.members = &members, .timer_new = timer_new, .context = &timer};
     for (size_t at = 0; at < size;) {
         const uint8_t *end = memchr(data + at, '\n', size - at);
         const size_t n = end != NULL ? (size_t)(end - data) + 1 - at : size - at;
-        line_apply(&draft, data + at, n);
+        line_apply(&txn, data + at, n);
         at += n;
     }
-    naming_draft_end(&draft);
-    answer_check(&draft, NAMING_OF_NODES, RENDER_NODES);
-    answer_check(&draft, NAMING_OF_SERVICES, RENDER_NAMES);
-    answer_check(&draft, NAMING_OF_SERVICES, RENDER_INSTANCES);
-    answer_check(&draft, NAMING_OF_SERVICES, RENDER_HEALTH);
-    answer_check(&draft, NAMING_OF_NODE_SERVICES, RENDER_NODE);
-    answer_check(&draft, NAMING_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID);
-    naming_draft_free(&draft);
+    catalog_txn_end(&txn);
+    answer_check(&txn, NAMING_OF_NODES, RENDER_NODES);
+    answer_check(&txn, NAMING_OF_SERVICES, RENDER_NAMES);
+    answer_check(&txn, NAMING_OF_SERVICES, RENDER_INSTANCES);
+    answer_check(&txn, NAMING_OF_SERVICES, RENDER_HEALTH);
+    answer_check(&txn, NAMING_OF_NODE_SERVICES, RENDER_NODE);
+    answer_check(&txn, NAMING_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID);
+    catalog_txn_free(&txn);
     return 0;
 }

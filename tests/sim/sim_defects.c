@@ -100,13 +100,14 @@ int delete_maybe(struct store *store, const void *key, size_t key_len,
                  bool *ret_existed) __asm__("__wrap_store_delete");
 
 int check_really(const struct replica *replica,
-                 const struct replica_operation *write) __asm__("__real_level_check");
+                 const struct replica_operation *write) __asm__("__real_cluster_version_check");
 int check_maybe(const struct replica *replica,
-                const struct replica_operation *write) __asm__("__wrap_level_check");
+                const struct replica_operation *write) __asm__("__wrap_cluster_version_check");
 
 int check_maybe(const struct replica *replica, const struct replica_operation *write)
 {
-    return sim_world->story->defect == SIM_DEFECT_LEVEL_IGNORED ? 0 : check_really(replica, write);
+    return sim_world->story->defect == SIM_DEFECT_VERSION_IGNORED ? 0
+                                                                  : check_really(replica, write);
 }
 
 void next_maybe(struct command_view *view, struct command_op *ret_op)

@@ -96,7 +96,7 @@ void sim_disk_loaded(struct sim_disk *disk, const struct backend *backend)
 {
     const struct backend_loaded *loaded = &backend->loaded;
 
-    base_store(disk, loaded->origin.index, loaded->origin.term);
+    base_store(disk, loaded->base.index, loaded->base.term);
     for (size_t i = 0; i < loaded->n; i++) {
         const struct raft_entry *entry = &loaded->entries[i];
         const struct log_entry found = {.term = entry->term,

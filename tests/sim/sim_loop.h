@@ -1,6 +1,6 @@
 /* Replaces libuv in simulated time. A program links this instead of the library.
  *
- * It offers the functions that src/raft uses. It has no thread, clock or descriptor of its own. The
+ * It offers the functions that a replica uses. It has no thread, clock or descriptor of its own. The
  * simulation decides when a loop turns, and sets its clock. The descriptors of inboxes are real,
  * and are polled without waiting. One thread.
  */

@@ -35,7 +35,7 @@ static const char *const defects[SIM_DEFECTS] = {[SIM_DEFECT_NONE] = "none",
                                                  [SIM_DEFECT_REQUEST_FORGOTTEN] = "request",
                                                  [SIM_DEFECT_LOCK_GRANTED_TWICE] = "lock",
                                                  [SIM_DEFECT_DELETE_OF_NOTHING] = "delete",
-                                                 [SIM_DEFECT_LEVEL_IGNORED] = "level",
+                                                 [SIM_DEFECT_VERSION_IGNORED] = "version",
                                                  [SIM_DEFECT_WATCH_MISSES] = "miss",
                                                  [SIM_DEFECT_WATCH_REPEATS] = "repeat"};
 
@@ -61,7 +61,7 @@ static int usage(void)
         "--covers: each kind of event has to happen. --defect: what is broken on purpose\n"
         "(read, answer, vote, sync, skip, twice, elsewhere, lease, handover, guard, request, "
         "lock,\n"
-        "delete, level, miss, repeat).\n"
+        "delete, version, miss, repeat).\n"
         "--trace prints each event, and logs of the nodes to standard error; for one seed:\n"
         "  sim --first 17 --seeds 1 --trace\n",
         stderr);

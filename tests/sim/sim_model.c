@@ -24,7 +24,7 @@ struct sim_model {
     struct command_decompressor *decompressor;
     uint64_t revision;
     bool taken; /* By the present command */
-    uint64_t level;
+    uint64_t cluster_version;
     struct member {
         uint64_t id, row; /* Hash of its text; 0: removed */
     } members[MEMBERS_MAX];
@@ -461,16 +461,17 @@ static void command_apply(struct sim_model *model, struct command_view *command)
 {
     struct command_op op;
     model->taken = false;
-    if (command->type == COMMAND_LEVEL) {
+    if (command->type == COMMAND_CLUSTER_VERSION) {
         command_view_next(command, &op);
-        uint64_t level = command_id_decode(op.key);
-        model->level = level > model->level ? level : model->level;
-    } else if (command->type == COMMAND_WRITE && model->level == 0) {
+        uint64_t cluster_version = command_id_decode(op.key);
+        model->cluster_version =
+            cluster_version > model->cluster_version ? cluster_version : model->cluster_version;
+    } else if (command->type == COMMAND_WRITE && model->cluster_version == 0) {
         (void)revision_take(model); /* As release 0.1 does */
         simple_apply(model, command);
-    } else if (command->type > COMMAND_WRITE && command->type < COMMAND_LEVEL) {
+    } else if (command->type > COMMAND_WRITE && command->type < COMMAND_CLUSTER_VERSION) {
         members_apply(model, command);
-    } else if (command->type > COMMAND_LEVEL && model->level == 0) {
+    } else if (command->type > COMMAND_CLUSTER_VERSION && model->cluster_version == 0) {
         return;
     } else if (command->type == COMMAND_TXN) {
         txn_apply(model, *command);

@@ -1,10 +1,10 @@
 /* See sim_network.h. */
 #include "sim/sim_network.h"
 
-#include "replica/forward/mail.h"
+#include "replica/forward/transport.h"
 
-#include "raft/driver/driver.h"
 #include "peer/messages.h"
+#include "raft/driver/driver.h"
 #include "sim/sim_counts.h"
 
 #include <assert.h>
@@ -146,7 +146,7 @@ int sim_network_send(struct sim_endpoint *endpoint, const struct raft_message *m
         message_send(network, endpoint, to, message);
         /* A connection never doubles a message. Raft's own must do no harm even then. */
         if (happens(network->random, network->duplicate_permille) &&
-            mail_kind(message) == MAIL_NONE) {
+            forward_kind(message) == FORWARD_NONE) {
             sim_count(SIM_COUNT_MESSAGES_DOUBLED);
             message_send(network, endpoint, to, message);
         }

@@ -1,6 +1,6 @@
 /* A simulated node: the server's real replica and engine, as in one process.
  *
- * All code in src/raft, src/command and tiers is real. The simulation provides the environment:
+ * All code in src/replica, src/raft, src/state and tiers is real. The simulation provides the environment:
  * libuv (sim_loop.h), the disk of the log (sim_disk.h), the network (sim_network.h), and clocks,
  * random numbers and free space (sim_system.c). The engine uses files in a folder of the node. Its
  * mover runs when the simulation calls it. One thread.

@@ -39,7 +39,7 @@ static bool is_plain(const struct sim_node *node, struct command_entry_view entr
     for (size_t i = 0; i < entry.count; i++) {
         struct command_view command;
         command_entry_view_next(&entry, &command);
-        if (command.type >= COMMAND_LEVEL) {
+        if (command.type >= COMMAND_CLUSTER_VERSION) {
             sim_fail("%s runs release 0.1, but gets command %d, which that does not know",
                      node->name, command.type);
         }

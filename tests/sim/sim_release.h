@@ -1,7 +1,7 @@
 /* Nodes that still run release 0.1, in a cluster whose others have this program.
  *
  * They apply writes by the rules of that release, written down here once more. So what this program does
- * before COMMAND_LEVEL must lead to the same state. An entry with a later command would end such a node,
+ * before COMMAND_CLUSTER_VERSION must lead to the same state. An entry with a later command would end such a node,
  * and must never come to it. The rest of the node is this program: tests/upgrade runs the real one. */
 #ifndef TIERKV_TESTS_SIM_RELEASE_H
 #define TIERKV_TESTS_SIM_RELEASE_H

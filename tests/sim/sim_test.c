@@ -126,7 +126,7 @@ static void a_revision_for_the_delete_of_an_absent_key_is_found(void **unused)
 
 static void a_command_that_a_former_release_does_not_know_is_found(void **unused)
 {
-    is_found(SIM_DEFECT_LEVEL_IGNORED, SIM_MOOD_ANY, 50, "which that does not know");
+    is_found(SIM_DEFECT_VERSION_IGNORED, SIM_MOOD_ANY, 50, "which that does not know");
 }
 
 static void a_watcher_that_misses_a_change_is_found(void **unused)

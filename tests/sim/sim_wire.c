@@ -1,4 +1,4 @@
-/* Replaces the wire of src/raft, by defining functions with its names. These use the simulated
+/* Replaces the wire of src/peer, by defining functions with its names. These use the simulated
  * network. */
 #include "peer/wire.h"
 #include "sim/sim_node.h"

@@ -8,7 +8,7 @@
  */
 #include "mover/private.h"
 
-#include "observer/observer.h"
+#include "profiler/profiler.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -89,18 +89,18 @@ bool mover_flush_step(struct mover *mover, bool yields)
     return true;
 }
 
-/* For the policy "auto": the observer chooses, and the mover switches. */
+/* For the policy "auto": the profiler chooses, and the mover switches. */
 static void policy_switch(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
-    const struct policy_type *wanted = observer_policy_wanted(tiers->observer);
+    const struct policy_type *wanted = profiler_policy_wanted(tiers->profiler);
     if (wanted == NULL) {
         return;
     }
     int error = hot_policy_switch(tiers->hot, wanted);
-    observer_policy_switched(tiers->observer, error);
+    profiler_policy_switched(tiers->profiler, error);
     struct tiers_placement placement = {0};
-    observer_placement(tiers->observer, &placement);
+    profiler_placement(tiers->profiler, &placement);
     if (error) {
         engine_event(tiers, TIERS_EVENT_WARNING, "policy_not_switched",
                      "the hot tier stays with %s instead of %s: %s", placement.policy.name,

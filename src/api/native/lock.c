@@ -2,7 +2,7 @@
  *
  * Taking a lock: look whether the key holds data; make a lease, unless the client has one; write the
  * key with the lease as its holder; look up the token. If another lease holds the lock, the leader
- * lets the write wait (replica/locks.h). The key exists while somebody holds it. A guard keeps
+ * lets the write wait (replica/lease/locks.h). The key exists while somebody holds it. A guard keeps
  * the write from data that has come since the look.
  *
  * Failure: a lease that was made here is ended again. That also takes back the lock of a client that

@@ -15,9 +15,9 @@
 #include <string.h>
 
 #define BARRIER_BYTES 8 /* The minimum of the backend's format */
-/* An unfit node does not stand for this many election timeouts without a leader. Other nodes stand
+/* An unhealthy node does not stand for this many election timeouts without a leader. Other nodes stand
  * after one or two, and can try again once or twice. */
-#define UNFIT_TIMEOUTS 4
+#define UNHEALTHY_TIMEOUTS 4
 
 void driver_fail(struct driver *driver, const char *format, ...)
 {
@@ -119,18 +119,18 @@ uint64_t driver_majority_followed_ms(const struct driver *driver)
     return latest_ms;
 }
 
-enum driver_fitness driver_peer_fitness(const struct driver *driver, raft_id id)
+enum driver_health driver_peer_health(const struct driver *driver, raft_id id)
 {
     if (id == driver->raft.id) {
-        return driver->fitness;
+        return driver->health;
     }
     const struct driver_peer *peer = peer_find(driver, id);
-    return peer != NULL ? peer->fitness : DRIVER_FITNESS_UNKNOWN;
+    return peer != NULL ? peer->health : DRIVER_HEALTH_UNKNOWN;
 }
 
-void driver_set_fitness(struct driver *driver, enum driver_fitness fitness)
+void driver_set_health(struct driver *driver, enum driver_health health)
 {
-    driver->fitness = fitness;
+    driver->health = health;
 }
 
 bool driver_newly_elected(const struct driver *driver)
@@ -388,7 +388,7 @@ int driver_step(struct driver *driver, struct raft_event *event)
 {
     assert(!driver->closing && !driver->failed);
     event->time = driver->callbacks->now_ms(driver->context);
-    event->capacity = (unsigned short)driver->fitness;
+    event->capacity = (unsigned short)driver->health;
     struct raft *raft = &driver->raft;
     raft_term term = raft->current_term;
     struct raft_update update;
@@ -453,13 +453,13 @@ int driver_mark_log(struct driver *driver)
     return rv;
 }
 
-/* An unfit follower forgets its leader after the timeout, as a candidate would. Otherwise it would
+/* An unhealthy follower forgets its leader after the timeout, as a candidate would. Otherwise it would
  * refuse its vote to others. */
 static void hold_back(struct driver *driver, uint64_t now)
 {
     struct raft *raft = &driver->raft;
-    if (driver->fitness == DRIVER_FIT || now < raft_timeout(raft) ||
-        now - driver->leader_heard_ms >= (uint64_t)UNFIT_TIMEOUTS * raft->election_timeout) {
+    if (driver->health == DRIVER_HEALTHY || now < raft_timeout(raft) ||
+        now - driver->leader_heard_ms >= (uint64_t)UNHEALTHY_TIMEOUTS * raft->election_timeout) {
         return;
     }
     raft->follower_state.current_leader.id = 0;

@@ -85,12 +85,12 @@ struct driver_callbacks {
 
 /* Whether a server can take writes. Servers tell each other in libraft's message field for reserved
  * disk space, which libraft does not read. Releases up to 0.1 send 0. */
-enum driver_fitness {
-    DRIVER_FITNESS_UNKNOWN,
-    DRIVER_FIT,
+enum driver_health {
+    DRIVER_HEALTH_UNKNOWN,
+    DRIVER_HEALTHY,
     DRIVER_SHORT_OF_SPACE,
     DRIVER_DISK_HANGS, /* Or the cold disk does not work */
-    DRIVER_FITNESS_N
+    DRIVER_HEALTH_N
 };
 
 /* What a leader holds back for a peer. Only gather.c writes it. */
@@ -106,7 +106,7 @@ struct driver_gathered {
 
 struct driver_peer {
     raft_id id;
-    enum driver_fitness fitness;
+    enum driver_health health;
     size_t queued_bytes;  /* Payload of the messages that are not sent yet */
     size_t queued;        /* Messages that are not sent yet */
     uint64_t nonce_acked; /* Newest read round that the peer has confirmed */
@@ -164,7 +164,7 @@ struct driver {
     uint64_t leader_heard_ms; /* When a leader's last message came, or when this node started */
     uint64_t appends_begun;   /* Writes to the disk */
     uint64_t appends_done;
-    enum driver_fitness fitness; /* See driver_set_fitness */
+    enum driver_health health; /* See driver_set_health */
     bool barrier_due; /* This node leads, and must still propose election_index or handover_index */
     bool committing;
     bool closing;
@@ -213,10 +213,10 @@ void driver_close(struct driver *driver);
 int driver_mark_log(struct driver *driver);
 
 void driver_timeout(struct driver *driver);
-/* Whether this node can take writes; at the start it can. An unfit node lets others stand for
- * election first, but only for a time: they may lack entries, or be unfit too. */
-void driver_set_fitness(struct driver *driver, enum driver_fitness fitness);
-enum driver_fitness driver_peer_fitness(const struct driver *driver, raft_id id);
+/* Whether this node can take writes; at the start it can. An unhealthy node lets others stand for
+ * election first, but only for a time: they may lack entries, or be unhealthy too. */
+void driver_set_health(struct driver *driver, enum driver_health health);
+enum driver_health driver_peer_health(const struct driver *driver, raft_id id);
 /* Tells the core which entries are stored, and submits the first entry of a new leader's term. To
  * be called once per turn of the loop. */
 void driver_flush(struct driver *driver);

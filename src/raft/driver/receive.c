@@ -45,9 +45,9 @@ static void note_heard(struct driver *driver, const struct raft_message *message
     }
     peer->heard_ms = driver->callbacks->now_ms(driver->context);
     if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
-        peer->fitness = message->append_entries_result.capacity < DRIVER_FITNESS_N
-                            ? (enum driver_fitness)message->append_entries_result.capacity
-                            : DRIVER_FITNESS_UNKNOWN;
+        peer->health = message->append_entries_result.capacity < DRIVER_HEALTH_N
+                           ? (enum driver_health)message->append_entries_result.capacity
+                           : DRIVER_HEALTH_UNKNOWN;
         if (driver_is_leader(driver) &&
             message->append_entries_result.term == driver->raft.current_term) {
             peer->followed_ms = peer->heard_ms;

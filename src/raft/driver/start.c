@@ -18,7 +18,7 @@ int driver_init(struct driver *driver, struct raft_io *io, const struct driver_o
     driver->callbacks = callbacks;
     driver->context = context;
     driver->applied = options->applied;
-    driver->fitness = DRIVER_FIT;
+    driver->health = DRIVER_HEALTHY;
     driver->reads_end = &driver->reads;
     log_cache_open(&driver->log, 1);
     raft_configuration_init(&driver->configuration);

@@ -163,14 +163,13 @@ static int former_write(struct backend *backend, const struct former *former,
     size_t from = 0;
     int rv = 0;
     if (former->snapshot != NULL) {
-        struct origins_metadata origin = {.index = former->snapshot->index,
-                                          .term = former->snapshot->term,
-                                          .configuration = former->snapshot->configuration,
-                                          .configuration_index =
-                                              former->snapshot->configuration_index,
-                                          .cluster_id = state_cluster_id(state)};
-        rv = backend_restart(backend, &origin);
-        from = (size_t)(origin.index + 1 - former->start);
+        struct segment_base base = {.index = former->snapshot->index,
+                                    .term = former->snapshot->term,
+                                    .configuration = former->snapshot->configuration,
+                                    .configuration_index = former->snapshot->configuration_index,
+                                    .cluster_id = state_cluster_id(state)};
+        rv = backend_restart(backend, &base);
+        from = (size_t)(base.index + 1 - former->start);
     }
     if (rv == 0 && former->term > 0) {
         rv = backend->io.set_term(&backend->io, former->term);

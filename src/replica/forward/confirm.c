@@ -1,4 +1,4 @@
-/* See confirm.h. Letters may get lost, so that the question is repeated. */
+/* See confirm.h. Frames may get lost, so that the request is repeated. */
 #include "replica/forward/confirm.h"
 
 #include "replica/replica_private.h"
@@ -37,16 +37,17 @@ static struct confirm_peer *peer_of(struct replica *replica, raft_id id)
     return unused;
 }
 
-static void letter_send(struct replica *replica, enum mail_kind kind, raft_id to, raft_index index)
+static void frame_send(struct replica *replica, enum forward_kind kind, raft_id to,
+                       raft_index index)
 {
-    struct mail *mail = calloc(1, sizeof(*mail));
-    if (mail != NULL) {
-        mail_begin(mail, kind, replica->run);
-        if (mail_add(mail, index, sizeof(uint64_t)) != NULL) {
-            mail_send(mail, &replica->driver, to);
+    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    if (batch != NULL) {
+        forward_batch_begin(batch, kind, replica->run);
+        if (forward_batch_add(batch, index, sizeof(uint64_t)) != NULL) {
+            forward_batch_send(batch, &replica->driver, to);
         }
     }
-    free(mail);
+    free(batch);
 }
 
 /* ---- Confirming ---- */
@@ -57,10 +58,11 @@ static void flush_want(struct replica *replica, raft_index index)
         index > replica->confirm.flush_to ? index : replica->confirm.flush_to;
 }
 
-void confirm_letter(struct replica *replica, enum mail_kind kind, raft_id from, raft_index index)
+void confirm_receive(struct replica *replica, enum forward_kind kind, raft_id from,
+                     raft_index index)
 {
     struct confirm_peer *peer = peer_of(replica, from);
-    if (peer != NULL && kind == MAIL_CONFIRMED) {
+    if (peer != NULL && kind == FORWARD_CONFIRMED) {
         peer->confirmed = index > peer->confirmed ? index : peer->confirmed;
     } else if (peer != NULL) {
         peer->wanted = index;
@@ -75,13 +77,13 @@ static void wanted_serve(struct replica *replica)
     for (struct confirm_peer *peer = confirm->peers; peer < confirm->peers + PEERS_N; peer++) {
         if (peer->wanted != 0 && peer->wanted <= durable) {
             peer->wanted = 0;
-            letter_send(replica, MAIL_CONFIRMED, peer->id, durable);
+            frame_send(replica, FORWARD_CONFIRMED, peer->id, durable);
         }
     }
     if (confirm->flush_to <= durable) {
         confirm->flush_to = 0;
     } else if (replica->driver.applied >= confirm->flush_to &&
-               historian_hurry(replica, confirm->flush_to)) {
+               history_feed_hurry(replica, confirm->flush_to)) {
         truncate_flush_ask(replica, &confirm->flush_asked);
     }
 }
@@ -152,7 +154,7 @@ static void members_ask(struct replica *replica, raft_index index)
     for (unsigned i = 0; i < configuration->n; i++) {
         const raft_id id = configuration->servers[i].id;
         if (id != replica->driver.raft.id && lags(replica, id, index)) {
-            letter_send(replica, MAIL_WANTED, id, index);
+            frame_send(replica, FORWARD_WANTED, id, index);
         }
     }
 }

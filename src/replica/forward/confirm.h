@@ -5,12 +5,12 @@
  * the names of the others.
  *
  * Those go on by old rights, but have no data from after the change. They must not get or change any through
- * the leader either. So a question says by which grants it was allowed, and the leader refuses it if those
+ * the leader either. So a request says by which grants it was allowed, and the leader refuses it if those
  * have been outdated for some time. Raft loop. */
 #ifndef TIERKV_REPLICA_FORWARD_CONFIRM_H
 #define TIERKV_REPLICA_FORWARD_CONFIRM_H
 
-#include "replica/forward/mail.h"
+#include "replica/forward/transport.h"
 #include "replica/replica.h"
 
 /* What this node and another one want of each other. */
@@ -33,8 +33,9 @@ struct confirm {
 
 /* Takes a write with `everywhere` that this node has applied. */
 void confirm_take(struct replica *replica, struct replica_operation *operation);
-/* A letter of MAIL_WANTED or MAIL_CONFIRMED. Its number is a log index. */
-void confirm_letter(struct replica *replica, enum mail_kind kind, raft_id from, raft_index index);
+/* A frame of FORWARD_WANTED or FORWARD_CONFIRMED. Its number is a log index. */
+void confirm_receive(struct replica *replica, enum forward_kind kind, raft_id from,
+                     raft_index index);
 /* Once in each turn of the loop. */
 void confirm_turn(struct replica *replica);
 /* Returns the writes that wait. */

@@ -5,42 +5,42 @@
 
 #include "peer/messages.h"
 
-static void letter_open(struct replica *replica, enum mail_kind kind, raft_id from, uint64_t run,
-                        uint64_t number, const unsigned char *letter, size_t bytes)
+static void frame_open(struct replica *replica, enum forward_kind kind, raft_id from, uint64_t run,
+                       uint64_t number, const unsigned char *frame, size_t bytes)
 {
-    if (kind == MAIL_QUESTIONS) {
-        answer_take(replica, from, run, number, letter, bytes);
-    } else if (kind != MAIL_ANSWERS) {
-        confirm_letter(replica, kind, from, number);
+    if (kind == FORWARD_REQUESTS) {
+        forward_server_take(replica, from, run, number, frame, bytes);
+    } else if (kind != FORWARD_RESPONSES) {
+        confirm_receive(replica, kind, from, number);
     } else if (run == replica->run) {
-        ask_answered(replica, number, letter, bytes);
+        forward_client_receive(replica, number, frame, bytes);
     }
 }
 
-bool forward_deliver(struct replica *replica, struct mail *mail, raft_id to)
+bool forward_deliver(struct replica *replica, struct forward_batch *batch, raft_id to)
 {
     if (to != replica->identity.raft_id) {
-        return mail_send(mail, &replica->driver, to);
+        return forward_batch_send(batch, &replica->driver, to);
     }
-    for (size_t i = 0; i < mail->n; i++) {
-        letter_open(replica, mail->kind, to, mail->run, mail->letters[i].number,
-                    mail->payload + mail->letters[i].at, mail->letters[i].bytes);
+    for (size_t i = 0; i < batch->n; i++) {
+        frame_open(replica, batch->kind, to, batch->run, batch->frames[i].number,
+                   batch->payload + batch->frames[i].at, batch->frames[i].bytes);
     }
-    mail->n = mail->bytes = 0;
+    batch->n = batch->bytes = 0;
     return true;
 }
 
 bool forward_receive(struct replica *replica, struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
-    enum mail_kind kind = mail_kind(message);
-    if (kind == MAIL_NONE) {
+    enum forward_kind kind = forward_kind(message);
+    if (kind == FORWARD_NONE) {
         return false;
     }
     for (unsigned i = 0; i < append->n_entries && replica_loop_ended(&replica->loop) == 0; i++) {
-        letter_open(replica, kind, message->server_id, append->prev_log_term,
-                    append->entries[i].term, append->entries[i].buf.base,
-                    append->entries[i].buf.len);
+        frame_open(replica, kind, message->server_id, append->prev_log_term,
+                   append->entries[i].term, append->entries[i].buf.base,
+                   append->entries[i].buf.len);
     }
     message_free(message);
     return true;
@@ -48,7 +48,7 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
 
 void forward_turn(struct replica *replica)
 {
-    ask_turn(replica);
-    answer_turn(replica);
+    forward_client_turn(replica);
+    forward_server_turn(replica);
     confirm_turn(replica);
 }

@@ -12,7 +12,7 @@ static raft_id best_successor(const struct driver *driver, raft_id except)
 {
     raft_id best = 0;
     raft_index best_match = 0;
-    bool best_fit = false;
+    bool best_healthy = false;
     for (unsigned i = 0; i < driver->raft.configuration.n; i++) {
         const struct raft_server *server = &driver->raft.configuration.servers[i];
         raft_index match = 0;
@@ -21,11 +21,12 @@ static raft_id best_successor(const struct driver *driver, raft_id except)
             raft_match_index(&driver->raft, server->id, &match) != 0) {
             continue;
         }
-        bool fit = driver_peer_fitness(driver, server->id) == DRIVER_FIT;
-        if (best == 0 || (fit && !best_fit) || (fit == best_fit && match > best_match)) {
+        bool healthy = driver_peer_health(driver, server->id) == DRIVER_HEALTHY;
+        if (best == 0 || (healthy && !best_healthy) ||
+            (healthy == best_healthy && match > best_match)) {
             best = server->id;
             best_match = match;
-            best_fit = fit;
+            best_healthy = healthy;
         }
     }
     return best;
@@ -49,8 +50,8 @@ static int handover_begin(struct replica *replica, struct change *change, const 
     if (target == driver->raft.id) {
         return 0;
     }
-    if (target != 0 && driver_peer_fitness(driver, target) > DRIVER_FIT &&
-        driver->fitness == DRIVER_FIT) {
+    if (target != 0 && driver_peer_health(driver, target) > DRIVER_HEALTHY &&
+        driver->health == DRIVER_HEALTHY) {
         change_explain(change, "%s cannot take writes: a disk is short of space, hangs or fails",
                        name);
         return REPLICA_CONFLICT;
@@ -78,11 +79,11 @@ static int handover_begin(struct replica *replica, struct change *change, const 
     return rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : CHANGE_WAITS;
 }
 
-raft_id handover_to_fit(struct replica *replica)
+raft_id handover_to_healthy(struct replica *replica)
 {
     struct driver *driver = &replica->driver;
     raft_id target = best_successor(driver, 0);
-    if (target == 0 || driver_peer_fitness(driver, target) != DRIVER_FIT ||
+    if (target == 0 || driver_peer_health(driver, target) != DRIVER_HEALTHY ||
         driver_transfer(driver, target) != 0) {
         return 0;
     }

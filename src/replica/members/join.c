@@ -47,7 +47,7 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
 static bool etcd_address_fits(const struct replica *replica, const struct command_member *row,
                               const struct replica_join *join)
 {
-    return join->version[0] == '\0' || state_level(replica->state) == 0 ||
+    return join->version[0] == '\0' || state_cluster_version(replica->state) == 0 ||
            strcmp(row->etcd_address, join->etcd_address) == 0;
 }
 
@@ -118,8 +118,8 @@ bool observers_known(const struct replica *replica, struct change *change)
 {
     size_t n;
     const struct command_member *members = state_members(replica->state, &n);
-    for (size_t i = 0; i < n && state_level(replica->state) == 0; i++) {
-        if (level_of_version(members[i].version) == 0) {
+    for (size_t i = 0; i < n && state_cluster_version(replica->state) == 0; i++) {
+        if (cluster_version_of_release(members[i].version) == 0) {
             change_explain(change, "an observer needs version 0.2.0 on every member: %s has %s",
                            members[i].name,
                            *members[i].version != '\0' ? members[i].version : "another");
@@ -149,9 +149,9 @@ static bool conflicts_with_table(const struct replica *replica, struct change *c
             return true;
         }
     }
-    if (level_refuses(replica, join->version)) {
+    if (cluster_version_refuses(replica, join->version)) {
         change_explain(change, "the node runs version %s; this cluster needs %s or later",
-                       join->version, level_version_needed(replica));
+                       join->version, cluster_version_release_needed(replica));
         return true;
     }
     if (present == NULL && n >= state_members_max(replica->state)) {

@@ -16,7 +16,7 @@
 #include "replica/replica_private.h"
 
 #include "base/log.h"
-#include "state/leap.h"
+#include "state/restore.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -153,18 +153,19 @@ int recovery_resume(struct replica *replica, char *error_text, size_t error_text
 void recovery_propose(struct replica *replica, uint64_t cluster_id)
 {
     struct tiers_position position;
-    uint64_t leap_last;
+    uint64_t skipped_last;
     tiers_position_applied(replica->tiers, &position);
-    if (!leap_choose(position.revision, &leap_last)) {
+    if (!bump_revision_choose(position.revision, &skipped_last)) {
         log_warning("the clock is wrong: revisions that clients know may come again",
                     LOG_TEXT("remedy", "set the clock, make a backup, and restore it"));
     }
     size_t bytes = 0;
-    void *command = command_cluster_reset(cluster_id, replica->identity.raft_id, leap_last,
+    void *command = command_cluster_reset(cluster_id, replica->identity.raft_id, skipped_last,
                                           change_wall_clock_ms(), &bytes);
     replica->recovery.due = false;
     propose_internal(replica, command, bytes);
-    level_raise(replica); /* Keeps out earlier releases, which cannot apply that command */
+    /* Keeps out earlier releases, which cannot apply that command */
+    cluster_version_raise(replica);
     log_warning("this node forms a new cluster alone: never start a member of the old cluster "
                 "with its old data directory");
 }

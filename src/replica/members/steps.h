@@ -29,6 +29,6 @@ int demotion_step(struct replica *replica, struct change *change, const char *na
 /* handover.c: hands leadership to the voter `name`, or to any voter if it is empty. */
 int handover_step(struct replica *replica, struct change *change, const char *name);
 /* Hands leadership to a voter that can take writes, and returns its id. 0: there is none now. */
-raft_id handover_to_fit(struct replica *replica);
+raft_id handover_to_healthy(struct replica *replica);
 
 #endif

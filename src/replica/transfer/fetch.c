@@ -17,7 +17,7 @@
 #include "base/clock.h"
 #include "base/file_replace.h"
 #include "base/log.h"
-#include "replica/fitness.h"
+#include "replica/health/health.h"
 #include "replica/replica_private.h"
 #include "replica/transfer/manifest.h"
 
@@ -151,7 +151,7 @@ static int stream_read(void *context, void *bytes, size_t n)
 static int state_read(void *context, void *bytes, size_t n)
 {
     struct transfer_fetch *fetch = context;
-    return fitness_takes_state(fetch->replica) ? stream_read(context, bytes, n) : SOURCE_LARGE;
+    return health_takes_state(fetch->replica) ? stream_read(context, bytes, n) : SOURCE_LARGE;
 }
 
 /* *ret_bytes belongs to the caller. */
@@ -292,7 +292,7 @@ void transfer_fetch(struct replica *replica)
     raft_leader(&replica->driver.raft, &leader, &address);
     if (fetching->fetch != NULL || fetching->done || leader == 0 || address == NULL ||
         replica->options.state_begin == NULL || replica_now_ms(replica) < fetching->after_ms ||
-        replica->fitness.cold_disk.state != REPLICA_COLD_WORKS) {
+        replica->health.cold_disk.state != REPLICA_COLD_WORKS) {
         return;
     }
     struct transfer_fetch *fetch = fetch_new(replica, leader, address);

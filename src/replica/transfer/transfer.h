@@ -9,7 +9,7 @@
  * abandoned, and the transfer starts again. So a node always has the old state or the new one.
  *
  * On the wire after the preamble: u32 size of the manifest, manifest, checkpoint. The connection uses
- * TLS by the same rules as those for messages (peers/call.h). */
+ * TLS by the same rules as those for messages (peer/call.h). */
 #ifndef TIERKV_REPLICA_TRANSFER_TRANSFER_H
 #define TIERKV_REPLICA_TRANSFER_TRANSFER_H
 
@@ -76,7 +76,7 @@ void transfer_fetch(struct replica *replica);
 void transfer_fetch_poll(struct replica *replica);
 void transfer_fetch_stop(struct replica *replica);
 
-/* ---- Both ---- */
+/* ---- Both: transfer.c ---- */
 
 /* Blocking, on a socket with timeouts. 0 if all bytes were moved, or -1 with errno. */
 int transfer_send(int fd, const void *bytes, size_t n);

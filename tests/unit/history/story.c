@@ -119,10 +119,10 @@ static size_t lease_new(struct story *story, void **ret_command)
     return command_new(story, ends ? COMMAND_LEASE_END : COMMAND_LEASE_SET, &op, 1, ret_command);
 }
 
-static size_t level_new(struct story *story, void **ret_command)
+static size_t cluster_version_new(struct story *story, void **ret_command)
 {
     size_t bytes;
-    *ret_command = command_level(COMMAND_LEVEL_NOW, time_next(story), &bytes);
+    *ret_command = command_cluster_version(COMMAND_CLUSTER_VERSION_NOW, time_next(story), &bytes);
     assert_non_null(*ret_command);
     return bytes;
 }
@@ -209,7 +209,7 @@ void story_go_on(struct story *story)
     size_t bytes = command_entry_begin_size();
     for (size_t i = 0; i < n; i++) {
         uint64_t kind = story->loses ? 20 : random_below(random, 20);
-        sizes[i] = story->last == 0 ? level_new(story, &commands[i])
+        sizes[i] = story->last == 0 ? cluster_version_new(story, &commands[i])
                    : kind == 0      ? cluster_command_new(story, &commands[i])
                    : kind == 1      ? lease_new(story, &commands[i])
                    : kind < 5       ? txn_new(story, &commands[i])
@@ -271,7 +271,7 @@ void story_open(struct story *story, bool is_old, bool loses)
         fail_msg("%s", error_text);
     }
     assert_int_equal(state_open(story->tiers, &story->state), 0);
-    state_observe(story->state, &(struct state_observers){.outcomes = true, .changes = true});
+    state_hooks_set(story->state, &(struct state_hooks){.outcomes = true, .changes = true});
 }
 
 void story_close(struct story *story)

@@ -1,7 +1,7 @@
 #include "fake_replica.h"
 
 #include "command/member.h"
-#include "replica/operation.h"
+#include "replica/operation_private.h"
 #include "state/state.h"
 
 #include <assert.h>
@@ -75,9 +75,9 @@ struct replica *fake_replica_new(struct tiers *tiers)
     snprintf(replica->view.members[0].name, sizeof(replica->view.members[0].name), "n0");
     replica->view.members[0].raft_id = 1;
     fake_replica_become(replica, REPLICA_LEADER, "127.0.0.1:1");
-    if (state_level(replica->state) == 0) {
+    if (state_cluster_version(replica->state) == 0) {
         size_t bytes;
-        void *level = command_level(COMMAND_LEVEL_NOW, 1, &bytes);
+        void *level = command_cluster_version(COMMAND_CLUSTER_VERSION_NOW, 1, &bytes);
         (void)apply(replica, level, bytes);
         free(level);
     }

@@ -77,7 +77,7 @@ static void nodes_agree_over_restarts(void **unused)
     for (size_t i = 0; i < 2; i++) {
         nodes[i] = (struct node){0};
         node_open(&nodes[i], names[i]);
-        level_up(&nodes[i]);
+        cluster_version_up(&nodes[i]);
     }
     for (unsigned i = 0; i < 3000; i++) {
         struct command_op ops[8];

@@ -363,10 +363,10 @@ static void repeating_a_member_command_changes_nothing(void **unused)
     node_free(node);
 }
 
-static struct blob level_up(void)
+static struct blob cluster_version_up(void)
 {
     struct blob blob;
-    blob.bytes = command_level(COMMAND_LEVEL_NOW, 1, &blob.size);
+    blob.bytes = command_cluster_version(COMMAND_CLUSTER_VERSION_NOW, 1, &blob.size);
     assert_non_null(blob.bytes);
     return blob;
 }
@@ -385,7 +385,7 @@ static void a_full_member_table_refuses_without_failing(void **unused)
 {
     struct node *node = node_new();
     expect_room_for(node, 1, 16); /* As in release 0.1, which may apply the same entries */
-    apply_one(node, level_up());
+    apply_one(node, cluster_version_up());
     expect_room_for(node, 17, STATE_MEMBERS_MAX);
     apply_one(node, member_remove(5));
     assert_int_equal(apply_one(node, member_set(STATE_MEMBERS_MAX + 1, "h:1")).status, 0);
@@ -454,15 +454,16 @@ static void a_reset_leaves_one_member_under_another_id(void **unused)
     node_free(node);
 }
 
-/* A reset of level 0 leaves out none: release 0.1 applies it, too. */
+/* A reset of cluster version 0 leaves out none: release 0.1 applies it, too. */
 static void a_reset_gives_no_revision_that_was_lost(void **unused)
 {
     struct node *node = node_new();
-    struct blob level = {0}, reset = {0};
+    struct blob cluster_version = {0}, reset = {0};
     uint64_t oldest = 0;
     (void)unused;
-    level.bytes = command_level(1, 1, &level.size);
-    struct blob commands[] = {cluster_init(42), member_set(1, "h:1"), level, put_one("a", "1")};
+    cluster_version.bytes = command_cluster_version(1, 1, &cluster_version.size);
+    struct blob commands[] = {cluster_init(42), member_set(1, "h:1"), cluster_version,
+                              put_one("a", "1")};
     apply(node, commands, 4, NULL);
     uint64_t last = position_of(node).revision;
     assert_false(state_revision_is_lost(node->state, last, &oldest));

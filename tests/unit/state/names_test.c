@@ -5,7 +5,7 @@
 #include "lib/test.h"
 
 #include "command/codec.h"
-#include "naming/draft.h"
+#include "naming/catalog_txn.h"
 #include "naming/registry.h"
 #include "state/state.h"
 
@@ -123,7 +123,7 @@ static int ops_apply(enum command_type type, const struct command_op *ops, size_
 static void id_apply(enum command_type type, uint64_t id)
 {
     unsigned char key[COMMAND_ID_BYTES];
-    const bool puts = type == COMMAND_LEASE_SET || type == COMMAND_LEVEL;
+    const bool puts = type == COMMAND_LEASE_SET || type == COMMAND_CLUSTER_VERSION;
     command_id_encode(id, key);
     const struct command_op op = {.type = puts ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
                                   .key = key,
@@ -200,7 +200,7 @@ static void rows_timers_and_topics_follow_every_change(void **state)
     engine_open(1);
     const struct command_op early = step_choose(bytes[0]);
     assert_int_equal(ops_apply(COMMAND_NAMING, &early, 1), STATE_TOO_EARLY);
-    id_apply(COMMAND_LEVEL, 1);
+    id_apply(COMMAND_CLUSTER_VERSION, 1);
     const uint64_t rounds = environment_number("TIERKV_ROUNDS", 1500);
     uint64_t accepted = 0;
     for (uint64_t i = 1; i <= rounds; i++) {

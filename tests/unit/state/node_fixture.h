@@ -36,7 +36,7 @@ static inline void node_open(struct node *node, const char *name)
         fail_msg("%s", error_text);
     }
     assert_int_equal(state_open(node->tiers, &node->state), 0);
-    state_observe(node->state, &(struct state_observers){.outcomes = true, .changes = true});
+    state_hooks_set(node->state, &(struct state_hooks){.outcomes = true, .changes = true});
     struct tiers_position position;
     tiers_position_applied(node->tiers, &position);
     node->index = position.index;
@@ -144,12 +144,12 @@ static inline struct command_op lock(const char *key, uint64_t lease, uint8_t op
     return op;
 }
 
-static inline void level_up(struct node *node)
+static inline void cluster_version_up(struct node *node)
 {
-    struct command_op op = lease_op(COMMAND_OP_PUT, COMMAND_LEVEL_NOW, 0);
-    assert_int_equal(apply(node, COMMAND_LEVEL, &op, 1).status, 0);
+    struct command_op op = lease_op(COMMAND_OP_PUT, COMMAND_CLUSTER_VERSION_NOW, 0);
+    assert_int_equal(apply(node, COMMAND_CLUSTER_VERSION, &op, 1).status, 0);
     assert_true(effects.members_changed);
-    assert_int_equal(state_level(node->state), COMMAND_LEVEL_NOW);
+    assert_int_equal(state_cluster_version(node->state), COMMAND_CLUSTER_VERSION_NOW);
 }
 
 static inline struct node *node_new(void)
@@ -157,7 +157,7 @@ static inline struct node *node_new(void)
     static struct node node;
     node = (struct node){0};
     node_open(&node, "a");
-    level_up(&node);
+    cluster_version_up(&node);
     return &node;
 }
 

@@ -2,24 +2,27 @@
 #include "node_fixture.h"
 
 #include "lib/random.h"
-#include "naming/draft.h"
+#include "naming/catalog_txn.h"
 #include "state/store.h"
 
 #include <time.h>
 
 #define HALF (COMMAND_RANGE_KEYS_MAX / 2 + 1) /* Twice as many are too many */
 
-static void level_set(struct node *node, uint64_t level)
+static void cluster_version_set(struct node *node, uint64_t cluster_version)
 {
-    assert_int_equal(apply_one(node, COMMAND_LEVEL, lease_op(COMMAND_OP_PUT, level, 0)).status, 0);
+    assert_int_equal(
+        apply_one(node, COMMAND_CLUSTER_VERSION, lease_op(COMMAND_OP_PUT, cluster_version, 0))
+            .status,
+        0);
 }
 
-static struct node *node_of_level(uint64_t level)
+static struct node *node_of_cluster_version(uint64_t cluster_version)
 {
     static struct node node;
     node = (struct node){0};
     node_open(&node, "a");
-    level_set(&node, level);
+    cluster_version_set(&node, cluster_version);
     return &node;
 }
 
@@ -216,9 +219,9 @@ static void long_keys_count_by_their_bytes(void **unused)
 }
 
 /* Members of release 0.2.0 apply the same entries. */
-static void level_1_has_no_limit_in_sum(void **unused)
+static void cluster_version_1_has_no_limit_in_sum(void **unused)
 {
-    struct node *node = node_of_level(1);
+    struct node *node = node_of_cluster_version(1);
     fill(node, 'a', HALF, 0);
     fill(node, 'b', HALF, 0);
     fill(node, 'c', 1, 0);
@@ -303,7 +306,7 @@ int main(void)
         IN_FOLDER(the_ranges_of_a_transaction_have_one_limit_and_repeats_cost_nothing),
         IN_FOLDER(an_entry_that_has_done_enough_postpones_what_may_be_expensive),
         IN_FOLDER(long_keys_count_by_their_bytes),
-        IN_FOLDER(level_1_has_no_limit_in_sum),
+        IN_FOLDER(cluster_version_1_has_no_limit_in_sum),
         IN_FOLDER(the_sessions_that_end_with_a_node_share_one_limit),
         IN_FOLDER(a_node_with_too_many_services_is_not_removed_at_once),
     };

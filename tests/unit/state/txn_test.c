@@ -141,7 +141,7 @@ static void a_request_is_remembered_although_the_clocks_of_leaders_differ(void *
     node_close(node);
 }
 
-static void later_commands_are_refused_before_the_level_is_set(void **unused)
+static void later_commands_are_refused_before_the_cluster_version_is_set(void **unused)
 {
     static struct node node;
     node = (struct node){0};
@@ -150,11 +150,11 @@ static void later_commands_are_refused_before_the_level_is_set(void **unused)
     assert_int_equal(apply(&node, COMMAND_TXN, &op, 1).status, STATE_TOO_EARLY);
     /* As release 0.1 does */
     assert_int_equal(apply_one(&node, COMMAND_WRITE, about(COMMAND_OP_DELETE, "a")).revision, 1);
-    level_up(&node);
+    cluster_version_up(&node);
     assert_int_equal(apply(&node, COMMAND_TXN, &op, 1).revision, 2);
     node_close(&node);
     node_open(&node, "a");
-    assert_int_equal(state_level(node.state), COMMAND_LEVEL_NOW);
+    assert_int_equal(state_cluster_version(node.state), COMMAND_CLUSTER_VERSION_NOW);
     node_close(&node);
 }
 
@@ -170,12 +170,12 @@ static void a_compaction_is_known_after_a_restart(void **unused)
 {
     (void)unused;
     struct node *node = node_new();
-    const struct state_observers observers = {.compacted = compacted_see};
+    const struct state_hooks hooks = {.compacted = compacted_see};
     struct command_op op = put("a", "1");
     for (int i = 0; i < 3; i++) {
         (void)apply(node, COMMAND_TXN, &op, 1);
     }
-    state_observe(node->state, &observers);
+    state_hooks_set(node->state, &hooks);
     assert_int_equal(compacted, 0);
     struct state_result result =
         apply_one(node, COMMAND_COMPACT, lease_op(COMMAND_OP_DELETE, 2, 0));
@@ -189,7 +189,7 @@ static void a_compaction_is_known_after_a_restart(void **unused)
     node_close(node);
     node_open(node, "a");
     compacted = 0;
-    state_observe(node->state, &observers);
+    state_hooks_set(node->state, &hooks);
     assert_int_equal(compacted, 2);
     node_close(node);
 }
@@ -203,7 +203,7 @@ int main(void)
         IN_FOLDER(a_range_with_too_many_keys_is_refused),
         IN_FOLDER(a_repeated_request_gets_its_first_answer),
         IN_FOLDER(a_request_is_remembered_although_the_clocks_of_leaders_differ),
-        IN_FOLDER(later_commands_are_refused_before_the_level_is_set),
+        IN_FOLDER(later_commands_are_refused_before_the_cluster_version_is_set),
         IN_FOLDER(a_compaction_is_known_after_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,7 +7,7 @@
 #define TIERKV_API_CONSUL_NAMING_FORM_H
 
 #include "front/loop.h"
-#include "naming/draft.h"
+#include "naming/catalog_txn.h"
 
 #include <jansson.h>
 

@@ -14,7 +14,7 @@
 
 struct trial {
     struct permit *permit;
-    struct naming_draft draft;
+    struct catalog_txn draft;
     struct naming_item limit; /* Its tags are the services that are permitted so far */
     size_t names_bytes;
     char names[NAMES_BYTES_MAX];
@@ -102,7 +102,7 @@ static bool steps_try(struct trial *trial, const struct form *form)
         if (!step_permit(trial, verb, &item)) {
             return false;
         }
-        const enum naming_refusal refusal = naming_draft_step(&trial->draft, verb, &item);
+        const enum naming_refusal refusal = catalog_txn_step(&trial->draft, verb, &item);
         if (trial->draft.failed) {
             return true;
         }
@@ -110,7 +110,7 @@ static bool steps_try(struct trial *trial, const struct form *form)
             break; /* The state machine has the last word */
         }
     }
-    return naming_reach_of_draft(&trial->draft, service_permit, trial);
+    return naming_reach_of_txn(&trial->draft, service_permit, trial);
 }
 
 bool permit_steps(struct permit *permit, const struct naming_catalog *catalog, struct form *form)
@@ -122,7 +122,7 @@ bool permit_steps(struct permit *permit, const struct naming_catalog *catalog, s
     }
     trial->permit = permit;
     trial->draft =
-        (struct naming_draft){.catalog = naming_catalog_copy(catalog), .timer_new = timer_new};
+        (struct catalog_txn){.catalog = naming_catalog_copy(catalog), .timer_new = timer_new};
     trial->limit = (struct naming_item){
         .kind = NAMING_NODE, .node = "*", .flags = NAMING_LIMIT, .tags.first = trial->names};
     trial->names_bytes = 0;
@@ -132,7 +132,7 @@ bool permit_steps(struct permit *permit, const struct naming_catalog *catalog, s
     } else if (may) {
         form_step(form, NAMING_EXPECT, &trial->limit);
     }
-    naming_draft_free(&trial->draft);
+    catalog_txn_free(&trial->draft);
     free(trial);
     return may;
 }

@@ -1,7 +1,7 @@
 /* See writes.h.
  *
  * A heartbeat that changes no status is not logged. If this node sees the same status, it asks the leader
- * to renew the check's timer. That fails if the status has changed meanwhile (naming/draft.h). A critical
+ * to renew the check's timer. That fails if the status has changed meanwhile (naming/catalog_txn.h). A critical
  * check has no such timer. In either case the node looks again after a read index, before it answers. */
 #include "api/consul/naming/writes.h"
 

@@ -257,9 +257,9 @@ static void one_snapshot_is_taken_at_a_time(void **state)
 static void a_snapshots_contents_are_not_taken_for_compressed_data(void **unused)
 {
     static const unsigned char lz4_frame[] = {0x04, 0x22, 0x4d, 0x18};
-    unsigned char contents[TRUNCATE_CONTENTS_BYTES];
+    unsigned char contents[BACKEND_SNAPSHOT_BYTES];
 
-    truncate_contents(0x184d2204, 0x184d2204, contents);
+    backend_snapshot_contents(0x184d2204, 0x184d2204, contents);
     assert_memory_not_equal(contents, lz4_frame, sizeof(lz4_frame));
     assert_true(sizeof(contents) <= 4096); /* It travels as one message */
 }

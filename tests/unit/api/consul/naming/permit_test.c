@@ -17,13 +17,13 @@ static struct naming_catalog catalog_with(const char *name)
 /* The instance "1" of that service is on the node when the steps arrive. */
 static enum naming_refusal steps_apply(const struct form *form, const char *name)
 {
-    struct naming_draft draft = {.catalog = catalog_with(name)};
+    struct catalog_txn draft = {.catalog = catalog_with(name)};
     enum naming_refusal refusal = NAMING_ACCEPTED;
     for (size_t i = 0; i < form->steps.size && refusal == NAMING_ACCEPTED; i++) {
         const struct naming_item item = form_step_item(form, i);
-        refusal = naming_draft_step(&draft, form_step_verb(form, i), &item);
+        refusal = catalog_txn_step(&draft, form_step_verb(form, i), &item);
     }
-    naming_draft_free(&draft);
+    catalog_txn_free(&draft);
     return refusal;
 }
 

@@ -1,0 +1,96 @@
+/* See discovery.h. Runs on the joiner's thread. */
+#include "node/discovery.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define ASK_TIMEOUT_MS 1000
+
+struct discovery {
+    const struct discovery_options *options;
+    char first[256]; /* Of the list */
+    bool first_is_self;
+    bool any_in_cluster;
+    size_t n_empty;
+    char obstacle[900]; /* Why this node must not found the cluster; empty if it may */
+};
+
+static void address_visit(struct discovery *discovery, const char *address, bool first)
+{
+    const struct discovery_options *options = discovery->options;
+    struct neighbour neighbour;
+    const enum node_client_result result =
+        neighbour_ask(options->node_client, address, ASK_TIMEOUT_MS, &neighbour);
+    const bool answers = result == NODE_CLIENT_ANSWERED;
+    const bool self = strcmp(address, options->http_address) == 0 ||
+                      (answers && neighbour.incarnation == options->incarnation);
+    if (first) {
+        snprintf(discovery->first, sizeof(discovery->first), "%s", address);
+        discovery->first_is_self = self;
+    }
+    if (self) {
+        return;
+    }
+    if (answers && options->met != NULL) {
+        options->met(options->context, &neighbour);
+    }
+    discovery->any_in_cluster |= answers && !neighbour.empty;
+    discovery->n_empty += answers && neighbour.empty;
+    if (!answers) {
+        snprintf(discovery->obstacle, sizeof(discovery->obstacle), "%s %s", address,
+                 result == NODE_CLIENT_BARRED ? "cannot be asked; another warning says why"
+                                              : "does not answer");
+    } else if (*neighbour.founder != '\0' && strcmp(neighbour.founder, discovery->first) != 0) {
+        snprintf(
+            discovery->obstacle, sizeof(discovery->obstacle),
+            "%s expects %s to form the cluster, not %s: give all nodes the same initial_cluster",
+            address, neighbour.founder, discovery->first);
+    }
+}
+
+static enum discovery_result founding_judge(const struct discovery *discovery, char *ret_reason,
+                                            size_t size)
+{
+    if (!discovery->first_is_self) {
+        snprintf(ret_reason, size, "%s, the first in initial_cluster, has yet to form the cluster",
+                 discovery->first);
+        return DISCOVERY_WAIT;
+    }
+    if (*discovery->obstacle != '\0') {
+        snprintf(ret_reason, size,
+                 "this node forms the cluster when all others in initial_cluster and join answer "
+                 "that they "
+                 "are empty: %s",
+                 discovery->obstacle);
+        return DISCOVERY_WAIT;
+    }
+    return DISCOVERY_FOUND;
+}
+
+enum discovery_result discovery_run(const struct discovery_options *options, char *ret_reason,
+                                    size_t size)
+{
+    struct discovery discovery = {.options = options};
+    const char *list = options->endpoints;
+    char address[256];
+    for (bool first = true; neighbour_list_next(&list, address, sizeof(address)); first = false) {
+        if (options->stopping(options->context)) {
+            snprintf(ret_reason, size, "stopping");
+            return DISCOVERY_WAIT;
+        }
+        address_visit(&discovery, address, first);
+    }
+    if (discovery.any_in_cluster) {
+        return DISCOVERY_JOIN;
+    }
+    if (options->founding) {
+        return founding_judge(&discovery, ret_reason, size);
+    }
+    if (discovery.n_empty == 0) {
+        return DISCOVERY_SILENT;
+    }
+    snprintf(ret_reason, size,
+             "the nodes in join wait to join a cluster, too, and none forms one: start one without "
+             "join, or all with the same initial_cluster instead of join");
+    return DISCOVERY_WAIT;
+}

@@ -1,0 +1,120 @@
+/* See membership_probe.h. Runs on the joiner's thread. */
+#include "node/membership_probe.h"
+
+#include "node/neighbour.h"
+#include "tierkv/client.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ASK_TIMEOUT_MS 1000
+
+/* Only the leader's list is up to date, and only it reports the progress of each member. */
+static void members_read(const char *text, const char *name, struct membership *membership)
+{
+    json_t *root = json_loads(text, 0, NULL);
+    const json_t *list = json_object_get(root, "members");
+    membership->type = MEMBERSHIP_NONE;
+    bool from_leader = false;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *member = json_array_get(list, i);
+        const char *id = json_string_value(json_object_get(member, "id"));
+        const char *address = json_string_value(json_object_get(member, "httpAddr"));
+        if (address == NULL || id == NULL) {
+            continue;
+        }
+        if (strcmp(id, name) == 0) {
+            membership->type = MEMBERSHIP_MEMBER;
+            snprintf(membership->address, sizeof(membership->address), "%s", address);
+        }
+        if (json_is_true(json_object_get(member, "leader"))) {
+            snprintf(membership->leader, sizeof(membership->leader), "%s", address);
+        }
+        from_leader = from_leader || json_object_get(member, "matchIndex") != NULL;
+    }
+    json_decref(root);
+    if (!from_leader) {
+        membership->type = MEMBERSHIP_UNKNOWN;
+    }
+}
+
+/* How far this node trusts the answer from an address. */
+enum trust {
+    TRUST_NONE,
+    /* An old release that does not name its cluster. Its list of members may help this node, which
+     * also recognises itself by its incarnation. But it must not make this node give up. */
+    TRUST_GOOD_NEWS,
+    TRUST_FULL
+};
+
+static enum trust trust_find(const struct membership_probe_options *options, const char *address,
+                             struct membership *membership)
+{
+    struct neighbour neighbour;
+    const enum node_client_result result =
+        neighbour_ask(options->node_client, address, ASK_TIMEOUT_MS, &neighbour);
+    membership->barred |= result == NODE_CLIENT_BARRED;
+    if (result != NODE_CLIENT_ANSWERED) {
+        return TRUST_NONE;
+    }
+    if (neighbour.cluster_id == 0) {
+        return neighbour.run == 0 ? TRUST_GOOD_NEWS : TRUST_NONE;
+    }
+    if (neighbour.cluster_id == options->cluster_id) {
+        return TRUST_FULL;
+    }
+    if (*membership->stranger == '\0') {
+        snprintf(membership->stranger, sizeof(membership->stranger), "%s", address);
+    }
+    return TRUST_NONE;
+}
+
+/* Leaves the membership unknown unless a leader of the node's own cluster answers at that address. */
+static void node_ask(const struct membership_probe_options *options, const char *address,
+                     struct membership *membership)
+{
+    *membership->leader = '\0';
+    const enum trust trust = trust_find(options, address, membership);
+    struct tierkv_client *client;
+    if (trust == TRUST_NONE ||
+        node_client_open(options->node_client, address, ASK_TIMEOUT_MS, &client) != 0) {
+        return;
+    }
+    char *text = NULL;
+    if (tierkv_members(client, &text) == 0) {
+        members_read(text, options->name, membership);
+    }
+    if (membership->type == MEMBERSHIP_NONE && trust == TRUST_GOOD_NEWS) {
+        membership->type = MEMBERSHIP_UNKNOWN;
+    }
+    if (membership->type != MEMBERSHIP_UNKNOWN) {
+        snprintf(membership->leader, sizeof(membership->leader), "%s", address);
+    }
+    free(text);
+    tierkv_client_close(client);
+}
+
+void membership_probe(const struct membership_probe_options *options,
+                      struct membership *ret_membership)
+{
+    const char *list = options->endpoints;
+    *ret_membership = (struct membership){.type = MEMBERSHIP_UNKNOWN};
+    char address[256];
+    while (options->cluster_id != 0 && ret_membership->type == MEMBERSHIP_UNKNOWN &&
+           !options->stopping(options->context) &&
+           neighbour_list_next(&list, address, sizeof(address))) {
+        node_ask(options, address, ret_membership);
+        if (ret_membership->type == MEMBERSHIP_UNKNOWN && *ret_membership->leader != '\0') {
+            memcpy(address, ret_membership->leader, sizeof(address));
+            node_ask(options, address, ret_membership);
+        }
+    }
+    if (ret_membership->type != MEMBERSHIP_MEMBER) {
+        *ret_membership->address = '\0';
+    }
+    if (ret_membership->type == MEMBERSHIP_UNKNOWN) {
+        *ret_membership->leader = '\0';
+    }
+}

@@ -1,0 +1,40 @@
+/* Asks the leader of the node's own cluster whether the node is a member, and at which address.
+ *
+ * Each asked node first names its cluster. Answers from other clusters do not count: the setting
+ * `join` may name a wrong node, and an address may have a new user.
+ */
+#ifndef TIERKV_NODE_MEMBERSHIP_PROBE_H
+#define TIERKV_NODE_MEMBERSHIP_PROBE_H
+
+#include "node/node_client.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum membership_type { MEMBERSHIP_UNKNOWN, MEMBERSHIP_MEMBER, MEMBERSHIP_NONE };
+
+struct membership {
+    enum membership_type type;
+    char address[256];  /* Of the node, as the leader knows it; empty unless it is a member */
+    char leader[256];   /* The leader that answered; empty if unknown. All are client addresses */
+    char stranger[256]; /* The first node of another cluster; empty if there was none */
+    bool barred;        /* A node could not be asked: see NODE_CLIENT_BARRED */
+};
+
+struct membership_probe_options {
+    struct node_client *node_client;
+    const char *endpoints; /* Client addresses, separated by commas */
+    const char *name;
+    uint64_t cluster_id; /* The node's own cluster; 0 if unknown */
+    /* Whether to stop early. */
+    bool (*stopping)(void *context);
+    void *context;
+};
+
+/* Asks one node after the other for the leader, and then asks the leader. Blocks at most two
+ * seconds for each address and for the leader that it names. */
+void membership_probe(const struct membership_probe_options *options,
+                      struct membership *ret_membership);
+
+#endif

@@ -1,0 +1,103 @@
+/* See cluster_version.h. */
+#include "replica/members/cluster_version.h"
+
+#include "replica/replica_private.h"
+
+#include "command/signature.h"
+
+#include <stdio.h>
+
+unsigned cluster_version_of_release(const char *release)
+{
+    unsigned major, minor;
+    bool read = sscanf(release, "%u.%u", &major, &minor) == 2;
+    return !read ? 0 : major > 0 || minor >= 3 ? 2 : minor == 2 ? 1 : 0;
+}
+
+/* The highest cluster version that all members know. Servers without a row are joining: their release is
+ * not known yet. */
+static unsigned version_of_all(const struct replica *replica)
+{
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    unsigned lowest = COMMAND_CLUSTER_VERSION_NOW;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct command_member *row =
+            state_member_find(replica->state, configuration->servers[i].id);
+        const unsigned version = row != NULL ? cluster_version_of_release(row->version) : 0;
+        lowest = version < lowest ? version : lowest;
+    }
+    return lowest;
+}
+
+static bool anybody_joins(const struct replica *replica)
+{
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        if (replica->changes.slots[i].operation != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What the leader proposes from now on follows the command that raises the cluster version. */
+static unsigned version_ahead(const struct replica *replica)
+{
+    const bool raised = replica->cluster_version.proposed_term != 0 &&
+                        replica->cluster_version.proposed_term == replica->driver.raft.current_term;
+    return raised ? replica->cluster_version.proposed : state_cluster_version(replica->state);
+}
+
+static void version_propose(struct replica *replica, unsigned version)
+{
+    if (version <= version_ahead(replica)) {
+        return;
+    }
+    replica->cluster_version = (struct cluster_version){
+        .proposed_term = replica->driver.raft.current_term, .proposed = version};
+    size_t bytes = 0;
+    void *command = command_cluster_version(version, change_wall_clock_ms(), &bytes);
+    propose_internal(replica, command, bytes);
+}
+
+void cluster_version_turn(struct replica *replica)
+{
+    if (version_ahead(replica) < COMMAND_CLUSTER_VERSION_NOW && change_term_established(replica) &&
+        !anybody_joins(replica)) {
+        version_propose(replica, version_of_all(replica));
+    }
+}
+
+void cluster_version_raise(struct replica *replica)
+{
+    version_propose(replica, cluster_version_of_release(replica->options.version));
+}
+
+const char *cluster_version_release_needed(const struct replica *replica)
+{
+    return version_ahead(replica) >= 2 ? "0.3.0" : "0.2.0";
+}
+
+bool cluster_version_refuses(const struct replica *replica, const char *release)
+{
+    return release[0] != '\0' && cluster_version_of_release(release) < version_ahead(replica);
+}
+
+void cluster_version_adapt(struct replica *replica, struct replica_operation *write)
+{
+    if (version_ahead(replica) == 0) {
+        const size_t bytes = command_unsign(write->command, write->command_bytes);
+        atomic_fetch_sub(&replica->queue.waiting_bytes, write->command_bytes - bytes);
+        write->command_bytes = bytes;
+    }
+}
+
+int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
+{
+    unsigned type = *(const unsigned char *)write->command;
+    if (type <= COMMAND_CLUSTER_VERSION || version_ahead(replica) > 0 ||
+        !driver_is_leader(&replica->driver)) {
+        return 0;
+    }
+    /* The cluster version may stand in an entry of an earlier leader, which is not yet applied. */
+    return change_term_established(replica) ? REPLICA_TOO_EARLY : REPLICA_NO_LEADER;
+}

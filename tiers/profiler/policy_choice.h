@@ -1,0 +1,64 @@
+/* Chooses the eviction policy by the predicted hit rates. Pure: one step after each window of the
+ * cache model.
+ *
+ * A switch has a cost: the new policy knows nothing about its entries yet. So another policy must
+ * be better by a margin, in several windows in a row. Some time must also have passed since the
+ * last switch.
+ */
+#ifndef TIERS_PROFILER_POLICY_CHOICE_H
+#define TIERS_PROFILER_POLICY_CHOICE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The margin: a minimum gain in hit rate, and a minimum part of the remaining misses. */
+#define POLICY_CHOICE_MARGIN        0.004
+#define POLICY_CHOICE_MARGIN_MISSES 0.03
+#define POLICY_CHOICE_LEAD_WINDOWS  3
+#define POLICY_CHOICE_DWELL_MS      60000
+#define POLICY_CHOICE_SAMPLES_MIN   500
+
+#define POLICY_CHOICE_REASONS(X)                                                                   \
+    X(POLICY_CHOICE_FEW_SAMPLES, "too few reads were sampled to compare policies")                 \
+    X(POLICY_CHOICE_BEST, "no other policy has a better predicted hit rate")                       \
+    X(POLICY_CHOICE_MARGIN_SMALL, "another policy is better, but by less than the margin")         \
+    X(POLICY_CHOICE_LEAD_SHORT, "another policy is better, but not for long enough yet")           \
+    X(POLICY_CHOICE_DWELL, "another policy is better, but the last switch was too recent")         \
+    X(POLICY_CHOICE_SWITCH, "this policy was better than the last one for long enough")
+
+enum policy_choice_reason {
+#define X(name, text) name,
+    POLICY_CHOICE_REASONS(X)
+#undef X
+};
+
+/* At first all zero, except `policy` and `switched_ms` (now). */
+struct policy_choice {
+    size_t policy; /* The current one */
+    size_t leader; /* The candidate to replace it */
+    unsigned lead_windows;
+    uint64_t switched_ms;
+};
+
+struct policy_choice_input {
+    uint64_t now_ms;
+    double samples; /* Sampled reads behind the predictions */
+    size_t n;
+    const double *hit_rates; /* Of n policies */
+};
+
+struct policy_choice_decision {
+    bool switched;
+    enum policy_choice_reason reason;
+    size_t best;
+    double gain; /* Hit rate of the best policy less that of the one used so far */
+};
+
+void policy_choice_step(struct policy_choice *choice, const struct policy_choice_input *input,
+                        struct policy_choice_decision *ret_decision);
+
+/* A constant string. */
+const char *policy_choice_reason_text(enum policy_choice_reason reason);
+
+#endif

@@ -1,0 +1,327 @@
+/* See profiler.h. Under load there are ten steps per second: take the samples, let the simulation
+ * adapt, update the sampler. Results for other threads are copied under the mutex, which is never
+ * held during simulation. Only opening can fail.
+ */
+#include "profiler/profiler.h"
+
+#include "base/clock.h"
+#include "mover/mover.h"
+#include "profiler/cache_model.h"
+#include "profiler/hit_windows.h"
+#include "profiler/policy_choice.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <time.h>
+#include <unistd.h>
+
+#define BATCH_SAMPLES    64
+#define STEP_SAMPLES_MAX 2048
+#define BUSY_SLEEP_MS    100
+#define IDLE_SLEEP_MS    500
+#define NICE_LEAST       19
+
+struct profiler {
+    struct tiers *tiers;
+    pthread_t thread;
+    bool threaded;
+    bool automatic;
+    struct cache_model *model; /* Profiler's thread. NULL: nothing is sampled */
+    uint64_t reads_seen;
+    uint64_t dropped_seen;
+
+    pthread_mutex_t mutex; /* Guards the rest */
+    pthread_cond_t cond;
+    bool stop;
+    struct tiers_curve curve;
+    struct hit_windows windows;
+    uint64_t opened_ms;
+    const struct policy_type *policy; /* The current one */
+    struct policy_choice choice;      /* If `automatic`, its policy is the wanted one */
+    struct policy_choice_decision decision;
+    uint64_t switches;
+};
+
+/* ---- Opening and closing ---- */
+
+/* Only for a built-in policy. The automatic choice never meets another one. */
+static size_t policy_number(const struct policy_type *policy)
+{
+    size_t i = 0;
+
+    while (policy_at(i) != policy) {
+        assert(policy_at(i) != NULL);
+        i++;
+    }
+    return i;
+}
+
+static int simulation_open(struct profiler *profiler)
+{
+    struct cache_model_options options = {.hot_bytes = profiler->tiers->options.hot_bytes,
+                                          .now_ms = profiler->opened_ms};
+
+    profiler->model = cache_model_new(&options);
+    if (profiler->model == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    cache_model_curve(profiler->model, &profiler->curve);
+    sampler_threshold_set(profiler->tiers->sampler, cache_model_threshold(profiler->model));
+    return 0;
+}
+
+int profiler_open(struct tiers *tiers, const struct profiler_options *options,
+                  struct profiler **ret_profiler)
+{
+    struct profiler *profiler = calloc(1, sizeof(*profiler));
+
+    assert(options->curve || !options->automatic);
+    if (profiler == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    profiler->tiers = tiers;
+    profiler->opened_ms = engine_now_ms(tiers);
+    profiler->policy = options->policy;
+    profiler->automatic = options->automatic;
+    profiler->choice =
+        (struct policy_choice){.policy = options->automatic ? policy_number(options->policy) : 0,
+                               .switched_ms = profiler->opened_ms};
+    if (options->curve && simulation_open(profiler) != 0) {
+        free(profiler);
+        return TIERS_NO_MEMORY;
+    }
+    clock_condition_init(&profiler->cond);
+    pthread_mutex_init(&profiler->mutex, NULL);
+    *ret_profiler = profiler;
+    return 0;
+}
+
+void profiler_close(struct profiler *profiler)
+{
+    if (profiler->threaded) {
+        pthread_mutex_lock(&profiler->mutex);
+        profiler->stop = true;
+        pthread_cond_signal(&profiler->cond);
+        pthread_mutex_unlock(&profiler->mutex);
+        pthread_join(profiler->thread, NULL);
+    }
+    pthread_cond_destroy(&profiler->cond);
+    pthread_mutex_destroy(&profiler->mutex);
+    cache_model_free(profiler->model);
+    free(profiler);
+}
+
+/* ---- A step ---- */
+
+static size_t samples_take(struct profiler *profiler)
+{
+    struct sample batch[BATCH_SAMPLES];
+    size_t n = 0, taken = 0;
+
+    do {
+        taken = sampler_pop(profiler->tiers->sampler, batch, BATCH_SAMPLES);
+        cache_model_feed(profiler->model, batch, taken);
+        n += taken;
+    } while (taken == BATCH_SAMPLES && n < STEP_SAMPLES_MAX);
+    return n;
+}
+
+/* Adapts the simulation, and what the sampler takes. True: a window has ended. */
+static bool simulation_step(struct profiler *profiler, uint64_t now_ms, uint64_t reads)
+{
+    struct sampler *sampler = profiler->tiers->sampler;
+    uint64_t dropped = sampler_dropped(sampler), excluded[SAMPLER_EXCLUDED_MAX];
+    struct cache_model_step step = {.now_ms = now_ms,
+                                    .reads = reads - profiler->reads_seen,
+                                    .dropped = dropped - profiler->dropped_seen};
+    bool ended = cache_model_step(profiler->model, &step);
+
+    profiler->reads_seen = reads;
+    profiler->dropped_seen = dropped;
+    size_t n_excluded = cache_model_excluded(profiler->model, excluded);
+    sampler_exclude(sampler, excluded, n_excluded);
+    sampler_threshold_set(sampler, cache_model_threshold(profiler->model));
+    return ended;
+}
+
+/* Decides on a new policy, but not while a switch is pending. True: the mover should switch. The
+ * caller holds the mutex. */
+static bool policy_choose(struct profiler *profiler, uint64_t now_ms)
+{
+    const struct tiers_curve *curve = &profiler->curve;
+    const struct tiers_curve_point *point = &curve->points[curve->point_now];
+
+    if (policy_at(profiler->choice.policy) != profiler->policy) {
+        return false;
+    }
+    double hit_rates[TIERS_CURVE_POLICIES_MAX];
+    for (size_t i = 0; i < curve->n_policies; i++) {
+        hit_rates[i] = curve->policies[i].hit_rate[curve->point_now];
+    }
+    struct policy_choice_input input = {.now_ms = now_ms,
+                                        .samples = point->reads * point->sample_rate,
+                                        .n = curve->n_policies,
+                                        .hit_rates = hit_rates};
+    policy_choice_step(&profiler->choice, &input, &profiler->decision);
+    return profiler->decision.switched;
+}
+
+/* True: there were samples. */
+static bool profiler_update(struct profiler *profiler)
+{
+    size_t n = 0;
+    uint64_t now_ms = engine_now_ms(profiler->tiers);
+
+    if (profiler->model != NULL) {
+        n = samples_take(profiler);
+    }
+    struct tiers_stats stats = {0};
+    engine_counters_sum(profiler->tiers, &stats);
+    bool ended = false;
+    if (profiler->model != NULL) {
+        ended =
+            simulation_step(profiler, now_ms, stats.hits_hot + stats.hits_warm + stats.hits_cold);
+    }
+    pthread_mutex_lock(&profiler->mutex);
+    const uint64_t totals[HIT_WINDOWS_COUNTERS] = {stats.hits_hot, stats.hits_warm, stats.hits_cold,
+                                                   stats.misses};
+    hit_windows_read(&profiler->windows, now_ms, totals);
+    if (profiler->model != NULL) {
+        cache_model_curve(profiler->model, &profiler->curve);
+        profiler->curve.samples_dropped = profiler->dropped_seen;
+    }
+    bool wanted = ended && profiler->automatic && policy_choose(profiler, now_ms);
+    pthread_mutex_unlock(&profiler->mutex);
+    if (wanted) {
+        mover_wake(profiler->tiers->mover);
+    }
+    return n > 0;
+}
+
+void profiler_step(struct profiler *profiler)
+{
+    assert(!profiler->threaded);
+    (void)profiler_update(profiler);
+}
+
+/* ---- The thread ---- */
+
+/* True: the thread must stop. */
+static bool sleep_for(struct profiler *profiler, unsigned ms)
+{
+    const struct timespec until = clock_deadline(ms);
+    pthread_mutex_lock(&profiler->mutex);
+    int rc = 0;
+    while (rc == 0 && !profiler->stop) {
+        rc = pthread_cond_timedwait(&profiler->cond, &profiler->mutex, &until);
+    }
+    assert(rc == 0 || rc == ETIMEDOUT);
+    bool stop = profiler->stop;
+    pthread_mutex_unlock(&profiler->mutex);
+    return stop;
+}
+
+static void *profiler_run(void *argument)
+{
+    pthread_setname_np(pthread_self(), "tiers profiler");
+    struct profiler *profiler = argument;
+
+    /* On Linux this changes the calling thread only. If it is refused, the priority stays the
+     * same. */
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE_LEAST);
+    bool busy = true;
+    while (!sleep_for(profiler, busy ? BUSY_SLEEP_MS : IDLE_SLEEP_MS)) {
+        busy = profiler_update(profiler);
+    }
+    return NULL;
+}
+
+int profiler_start(struct profiler *profiler)
+{
+    assert(!profiler->threaded);
+    if (pthread_create(&profiler->thread, NULL, profiler_run, profiler) != 0) {
+        return TIERS_NO_MEMORY;
+    }
+    profiler->threaded = true;
+    return 0;
+}
+
+/* ---- For other threads ---- */
+
+void profiler_curve(struct profiler *profiler, struct tiers_curve *ret_curve)
+{
+    pthread_mutex_lock(&profiler->mutex);
+    *ret_curve = profiler->curve;
+    pthread_mutex_unlock(&profiler->mutex);
+}
+
+static struct tiers_placement_hits hits_of(const uint64_t counts[static HIT_WINDOWS_COUNTERS],
+                                           uint64_t span_ms)
+{
+    return (struct tiers_placement_hits){.span_ms = span_ms,
+                                         .hot = counts[0],
+                                         .warm = counts[1],
+                                         .cold = counts[2],
+                                         .absent = counts[3]};
+}
+
+void profiler_placement(struct profiler *profiler, struct tiers_placement *placement)
+{
+    static const uint64_t spans_ms[TIERS_PLACEMENT_WINDOWS] = {10000, 60000, 300000};
+    struct tiers_stats stats = {0};
+
+    engine_counters_sum(profiler->tiers, &stats);
+    uint64_t now_ms = engine_now_ms(profiler->tiers);
+    const uint64_t totals[HIT_WINDOWS_COUNTERS] = {stats.hits_hot, stats.hits_warm, stats.hits_cold,
+                                                   stats.misses};
+    placement->total = hits_of(totals, now_ms - profiler->opened_ms);
+    pthread_mutex_lock(&profiler->mutex);
+    uint64_t growth[HIT_WINDOWS_COUNTERS];
+    for (size_t i = 0; i < TIERS_PLACEMENT_WINDOWS; i++) {
+        uint64_t span_ms =
+            hit_windows_growth(&profiler->windows, now_ms, spans_ms[i], totals, growth);
+        placement->windows[i] = hits_of(growth, span_ms);
+    }
+    placement->policy = (struct tiers_placement_policy){
+        .name = profiler->policy->name,
+        .automatic = profiler->automatic,
+        .reason = profiler->automatic ? policy_choice_reason_text(profiler->decision.reason)
+                                      : "the settings name this policy",
+        .best = (profiler->automatic ? policy_at(profiler->decision.best) : profiler->policy)->name,
+        .gain = profiler->decision.gain,
+        .in_use_ms = now_ms - profiler->choice.switched_ms,
+        .switches = profiler->switches};
+    pthread_mutex_unlock(&profiler->mutex);
+}
+
+const struct policy_type *profiler_policy_wanted(struct profiler *profiler)
+{
+    pthread_mutex_lock(&profiler->mutex);
+    const struct policy_type *wanted = policy_at(profiler->choice.policy);
+    bool differs = profiler->automatic && wanted != profiler->policy;
+    pthread_mutex_unlock(&profiler->mutex);
+    return differs ? wanted : NULL;
+}
+
+void profiler_policy_switched(struct profiler *profiler, int error)
+{
+    pthread_mutex_lock(&profiler->mutex);
+    if (error == 0) {
+        profiler->policy = policy_at(profiler->choice.policy);
+        profiler->switches++;
+    } else {
+        profiler->choice.policy = policy_number(profiler->policy);
+    }
+    pthread_mutex_unlock(&profiler->mutex);
+}
+
+void profiler_stats(struct profiler *profiler, struct tiers_stats *stats)
+{
+    pthread_mutex_lock(&profiler->mutex);
+    stats->policy_switches = profiler->switches;
+    stats->samples = profiler->curve.samples;
+    stats->samples_dropped = profiler->curve.samples_dropped;
+    pthread_mutex_unlock(&profiler->mutex);
+}
