@@ -42,6 +42,8 @@ add_executable(write_load compare/write_load.c compare/writes.c)
 target_link_libraries(write_load PRIVATE benchlib)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
 target_link_libraries(watch_load PRIVATE benchlib)
+add_executable(folder_load compare/folder_load.c compare/writes.c)
+target_link_libraries(folder_load PRIVATE benchlib)
 file(GLOB tiers_load_sources CONFIGURE_DEPENDS compare/tiers_load/*.c)
 add_executable(tiers_load ${tiers_load_sources})
 target_link_libraries(tiers_load PRIVATE benchlib)
@@ -109,10 +111,12 @@ endif()
 add_test(NAME bench/report COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/report)
 set_tests_properties(bench/report PROPERTIES LABELS bench TIMEOUT 1800)
 
-# The part of bench/server that has most peers, small.
-add_test(NAME bench/server_random
-         COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/server_smoke ${PROJECT_BINARY_DIR})
-set_tests_properties(bench/server_random PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4)
+# The parts of bench/server that have most peers, small.
+foreach(part random folder)
+  add_test(NAME bench/server_${part}
+           COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/server_smoke ${PROJECT_BINARY_DIR} ${part})
+  set_tests_properties(bench/server_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4)
+endforeach()
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.
 foreach(part hot range warm cold stream memory curve simulate)
