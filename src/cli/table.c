@@ -20,6 +20,12 @@ static const char members_details[] =
     "\n"
     "HTTP and RAFT are the node's HOST:PORT for clients and for other nodes.\n";
 
+static const char del_details[] =
+    "--prefix deletes any number of keys. Up to 65,536 keys, or 16 MiB of key names, go in one\n"
+    "atomic request. More go in steps, and tierkv says so on standard error. Other clients then\n"
+    "see a part of the keys for a while, and keys that they write meanwhile may stay. If the\n"
+    "command fails, repeat it. With -o json the output has \"deleted\" and \"atomic\".\n";
+
 static const char list_details[] =
     "PREFIX is the beginning of the keys; without it all are listed. With -o json the output is\n"
     "that of export.\n";
@@ -174,7 +180,8 @@ const struct cli_verb cli_verbs[] = {
     VERB("put", "KEY [VALUE]", 1, 2, cli_run_put,
          "Set a key. Without VALUE, or with -, read stdin."),
     VERB("get", "KEY", 1, 1, cli_run_get, "Print the value of a key."),
-    VERB("del", "KEY", 1, 1, cli_run_delete, "Delete a key. An absent key is no error."),
+    VERB("del", "KEY", 1, 1, cli_run_delete, "Delete a key. An absent key is no error.",
+         .details = del_details),
     VERB("list", "[PREFIX]", 0, 1, cli_run_list, "Print all keys that begin with PREFIX.",
          .details = list_details),
     VERB("watch", "KEY", 0, 1, cli_run_watch, "Print changes of a key as they happen.",

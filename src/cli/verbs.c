@@ -99,26 +99,6 @@ int cli_run_get(struct cli *cli, char **arguments, int n)
     return code;
 }
 
-int cli_run_delete(struct cli *cli, char **arguments, int n)
-{
-    uint64_t revision;
-
-    (void)n;
-    const struct tierkv_operation operation = {.change = TIERKV_CHANGE_DELETE_PREFIX,
-                                               .key = arguments[0],
-                                               .key_len = strlen(arguments[0])};
-    if (cli->prefix && operation.key_len == 0) { /* Perhaps a variable that is not set */
-        return cli_usage_error("del --prefix needs a KEY that is not empty", "");
-    }
-    int status = cli->prefix
-                     ? tierkv_txn(cli->client, NULL, 0, &operation, 1, &revision)
-                     : tierkv_delete(cli->client, operation.key, operation.key_len, &revision);
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return cli_print_revision(revision, cli->json);
-}
-
 int cli_run_status(struct cli *cli, char **arguments, int n)
 {
     char *text;

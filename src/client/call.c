@@ -27,8 +27,6 @@
 #include <sys/random.h>
 #include <time.h>
 
-#define KEY_BYTES_MAX 511
-
 #define PAUSE_MS_MIN 25
 #define PAUSE_MS_MAX 1000
 /* How quickly a pause ends after the call was cancelled. */
@@ -89,7 +87,7 @@ int call_target(struct tierkv_client *client, const char *prefix, const void *ke
                 const char *query, char **ret_target)
 {
     client->status = 0;
-    if (key == NULL || key_len == 0 || key_len > KEY_BYTES_MAX) {
+    if (key == NULL || key_len == 0 || key_len > CALL_KEY_BYTES_MAX) {
         return call_fail(client, TIERKV_INVALID, "a key has 1 to 511 bytes");
     }
     char *target = endpoint_key_target(prefix, key, key_len, query);

@@ -7,6 +7,8 @@
 
 #include <jansson.h>
 
+#define CALL_KEY_BYTES_MAX 511
+
 struct tierkv_client {
     struct exchange *exchange;
     struct endpoints endpoints;
