@@ -2,6 +2,7 @@
 #include "cli/options.h"
 
 #include "client/call.h"
+#include "common/duration.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -101,7 +102,8 @@ static const struct cli_option options[] = {
     {"initial", 0, NULL, KIND_FLAG, AT(initial), "watch", "Begin with what is there."},
     {"exec", 0, "COMMAND", KIND_TEXT, AT(exec), "watch",
      "Run COMMAND with the shell for each change, one after the other."},
-    {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "put", "The key ends after this time."},
+    {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "put",
+     "The key ends after this time, such as 30s, 1h30m or 7d."},
     {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "lock",
      "How long the lock outlives a command that has lost its node (15s)."},
     {"wait", 0, "TIME", KIND_WAIT, AT(wait_ms), "lock",
@@ -159,25 +161,13 @@ const char *cli_item(const struct cli *cli, const char *option)
 
 bool cli_time_read(const char *text, uint64_t most_ms, uint64_t *ret_ms)
 {
-    static const struct {
-        const char *suffix;
-        unsigned long ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"", 1000}, {"m", 60000}, {"h", 3600000}};
-    char *end;
+    uint64_t ms = 0;
 
-    if (*text < '0' || *text > '9') {
+    if (!duration_parse(DURATION_COMMAND_LINE, text, &ms) || ms == 0 || ms > most_ms) {
         return false;
     }
-    errno = 0;
-    unsigned long number = strtoul(text, &end, 10);
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        if (strcmp(end, units[i].suffix) == 0 && errno == 0 && number > 0 &&
-            number <= most_ms / units[i].ms) {
-            *ret_ms = number * units[i].ms;
-            return true;
-        }
-    }
-    return false;
+    *ret_ms = ms;
+    return true;
 }
 
 static bool level_read(const char *text, enum tierkv_level *ret_level)

@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/utf8.h"
+#include "common/duration.h"
 #include "http/parameters.h"
 #include "json/body_fault.h"
 
@@ -24,7 +25,7 @@ bool body_duration_read(const struct body_member *member, uint64_t *ret_ms)
     }
     snprintf(text, sizeof(text), "%.*s%s", (int)member->value_len, member->value,
              member->kind == BODY_NUMBER ? "s" : "");
-    return parameter_duration_read(text, ret_ms);
+    return duration_parse(DURATION_NATIVE, text, ret_ms);
 }
 
 static bool add_put(struct body_puts *puts, const struct body_member *member,

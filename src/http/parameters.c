@@ -2,6 +2,7 @@
 #include "http/parameters.h"
 
 #include "base/nearest.h"
+#include "common/duration.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -64,50 +65,6 @@ static bool digits_read(const char **text, uint64_t *ret_number)
     return digits > 0 && errno == 0;
 }
 
-/* Adds the number with its unit that the text begins with: 500ms, 1.5s. Moves behind it. */
-static bool duration_part_read(const char **text, double *ms)
-{
-    static const struct {
-        const char *name;
-        double ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    size_t length = strspn(*text, "0123456789.");
-    char number[16];
-
-    if (length == 0 || length > 10) {
-        return false;
-    }
-    memcpy(number, *text, length);
-    number[length] = '\0';
-    if (strspn(number, ".") > 0 || strchr(number, '.') != strrchr(number, '.')) {
-        return false;
-    }
-    *text += length;
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        size_t n = strlen(units[i].name);
-        if (strncasecmp(*text, units[i].name, n) == 0 &&
-            ((*text)[n] == '\0' || strchr("0123456789", (*text)[n]) != NULL)) {
-            *ms += strtod(number, NULL) * units[i].ms;
-            *text += n;
-            return true;
-        }
-    }
-    return false;
-}
-
-bool parameter_duration_read(const char *text, uint64_t *ret_ms)
-{
-    double ms = 0;
-
-    do {
-        if (!duration_part_read(&text, &ms)) {
-            return false;
-        }
-    } while (*text != '\0');
-    *ret_ms = (uint64_t)(ms + 0.5);
-    return true;
-}
-
 static bool value_read(const struct parameter *parameter, const struct parameter_text *text,
                        char *values)
 {
@@ -130,7 +87,7 @@ static bool value_read(const struct parameter *parameter, const struct parameter
         }
         break;
     default:
-        if (!parameter_duration_read(value, &number)) {
+        if (!duration_parse(DURATION_NATIVE, value, &number)) {
             return false;
         }
     }

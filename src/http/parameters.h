@@ -37,8 +37,6 @@ struct parameter_list {
 
 /* Reads true or false, or another word for them. An empty text means true. */
 bool parameter_flag_read(const char *value, bool *ret_set);
-/* Reads a duration such as 500ms, 1.5s or 1h30m. */
-bool parameter_duration_read(const char *text, uint64_t *ret_ms);
 
 /* Reads the text after the question mark. Returns false for a parameter that is not in the list, or
  * a value that is not allowed; error_text then says so, and may quote the client. `ret_struct` has the

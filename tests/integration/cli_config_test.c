@@ -236,6 +236,8 @@ static void keys_and_leases_may_last_for_more_than_a_day(void **state)
 {
     (void)state;
     EXPECT("revision ", 0, "", "put", "l/long", "1", "--ttl", "48h");
+    EXPECT("revision ", 0, "", "put", "l/long", "1", "--ttl", "1h30m");
+    EXPECT("revision ", 0, "", "put", "l/long", "1", "--ttl", "8760h");
     free(RUN(0, "", "lease", "grant", "48h"));
     free(RUN(2, "", "lease", "grant", "9000h"));
     free(RUN(2, "", "-t", "48h", "get", "l/long"));

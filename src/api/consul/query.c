@@ -2,7 +2,7 @@
 #include "api/consul/query.h"
 
 #include "api/consul/answer.h"
-#include "api/consul/duration.h"
+#include "common/duration.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -113,7 +113,7 @@ static bool wait_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
     h2o_iovec_t value = query_value(req, "wait");
     uint64_t ms = 0;
 
-    if (value.len > 0 && !consul_duration_read(value.base, &ms)) {
+    if (value.len > 0 && !duration_parse(DURATION_GO, value.base, &ms)) {
         answer_text(req, loop, 400, "Invalid wait time");
         return false;
     }
@@ -126,7 +126,7 @@ static bool max_stale_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
 {
     h2o_iovec_t value = query_value(req, "max_stale");
 
-    if (value.len == 0 || consul_duration_read(value.base, ret_ms)) {
+    if (value.len == 0 || duration_parse(DURATION_GO, value.base, ret_ms)) {
         return true;
     }
     answer_text(req, loop, 400, "Invalid max_stale value");

@@ -2,7 +2,7 @@
  * knows are ignored, as in Consul. */
 #include "api/consul/session_body.h"
 
-#include "api/consul/duration.h"
+#include "common/duration.h"
 #include "replica/replica.h"
 #include "json/tree.h"
 
@@ -46,9 +46,9 @@ static bool duration_read(const json_t *value, uint64_t *ret_ms)
 
     if (json_is_number(value)) {
         double number = json_number_value(value);
-        return consul_duration_of_ns(number < 1000 ? number * 1e9 : number, ret_ms);
+        return duration_of_ns(number < 1000 ? number * 1e9 : number, ret_ms);
     }
-    return text != NULL && consul_duration_read(*text != '\0' ? text : "0", ret_ms);
+    return text != NULL && duration_parse(DURATION_GO, *text != '\0' ? text : "0", ret_ms);
 }
 
 /* The name of a member that has another type than it should; NULL: there is none. */

@@ -15,6 +15,7 @@
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "common/base64.h"
+#include "common/duration.h"
 #include "front/request.h"
 #include "http/lease_check.h"
 #include "http/lease_maker.h"
@@ -321,8 +322,8 @@ static bool waited_read(h2o_req_t *req, struct loop *loop, struct taking *taking
 
     if (at >= 0) {
         const h2o_iovec_t value = req->headers.entries[at].value;
-        if (!parameter_duration_read(h2o_strdup(&req->pool, value.base, value.len).base,
-                                     &taking->waited_ms)) {
+        if (!duration_parse(DURATION_NATIVE, h2o_strdup(&req->pool, value.base, value.len).base,
+                            &taking->waited_ms)) {
             respond_error(req, loop, 400, "invalid_header",
                           "tierkv-waited must be a duration such as 90s", OUTCOME_NOT_APPLIED);
             return false;

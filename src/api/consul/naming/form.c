@@ -1,8 +1,8 @@
 /* See form.h. */
 #include "api/consul/naming/form.h"
 
-#include "api/consul/duration.h"
 #include "base/utf8.h"
+#include "common/duration.h"
 #include "json/tree.h"
 
 #include <assert.h>
@@ -245,12 +245,12 @@ uint64_t form_duration_ms(struct form *form, json_t *object, const char *name)
     const json_t *value = member_find(object, name);
     uint64_t ms = 0;
     if (json_is_number(value)) {
-        if (!consul_duration_of_ns(json_number_value(value), &ms)) {
+        if (!duration_of_ns(json_number_value(value), &ms)) {
             form_fail(form, 400, "Request decode failed: %s is too long a time", name);
         }
     } else {
         const char *text = form_text(form, object, name, "0");
-        if (!consul_duration_read(text, &ms)) {
+        if (!duration_parse(DURATION_GO, text, &ms)) {
             form_fail(form, 400, "Request decode failed: time: invalid duration \"%s\"", text);
         }
     }
