@@ -15,7 +15,7 @@ if(NOT TIERKV_PROGRAMS)
   return()
 endif()
 
-tierkv_module(base tierkv_common Threads::Threads PRIVATE PkgConfig::TIERKV_CYAML)
+tierkv_module(base tierkv_common Threads::Threads PRIVATE PkgConfig::TIERKV_YAML)
 tierkv_module(log tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
 tierkv_module(command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD)
 tierkv_module(naming Threads::Threads PkgConfig::TIERKV_XXHASH)

@@ -6,7 +6,8 @@
 
 struct config_file; /* The loaded file */
 
-/* Reads `path`. 0, or -1 with one line in error_text. */
+/* Reads `path`. Accepts UTF-8 and UTF-16, names in any letter case, with - for _, and lists where a setting
+ * is one. 0, or -1 with one line in error_text that names the line of the file and the right form. */
 int config_file_load(const char *path, struct config_file **ret_file, char *error_text,
                      size_t error_text_size);
 /* NULL: the file does not have it, or as an unquoted null or nothing at all. Valid until the file
