@@ -3,7 +3,7 @@
  * One request answers with all keys of one state. They are read as they arrive. Consul has no list of
  * changes: a blocking query waits until something has changed, and then answers with all keys again. So a
  * change is SOURCE_ANEW here, and the next scan reads the answer that has begun. */
-#include "cli/import/patience.h"
+#include "cli/import/retry.h"
 #include "cli/import/source.h"
 #include "cli/rows.h"
 

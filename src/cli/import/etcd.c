@@ -1,7 +1,7 @@
 /* Requests to etcd's JSON API: where the server has it, who asks, and what its errors mean. */
 #include "cli/import/etcd.h"
 
-#include "cli/import/patience.h"
+#include "cli/import/retry.h"
 #include "cli/rows.h"
 
 #include "client/row.h"

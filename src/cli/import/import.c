@@ -7,7 +7,7 @@
  * Either side may fail: with --follow the import waits for it, else up to --timeout. */
 #include "cli/import/import.h"
 
-#include "cli/import/patience.h"
+#include "cli/import/retry.h"
 #include "cli/import/source.h"
 #include "cli/import/target.h"
 #include "cli/options.h"
@@ -30,7 +30,7 @@
 struct copy {
     struct cli *cli;
     struct source *source;
-    struct patience patience; /* With the source */
+    struct retry retry; /* With the source */
     struct target target;
     bool deletes;  /* Also keys that the source lacks */
     bool compared; /* At least once */
@@ -48,9 +48,9 @@ struct copy {
 static bool source_again(struct copy *copy, enum source_status status)
 {
     if (status == SOURCE_AGAIN) {
-        return patience_wait(&copy->patience, copy->source->error);
+        return retry_wait(&copy->retry, copy->source->error);
     }
-    patience_renew(&copy->patience);
+    retry_reset(&copy->retry);
     return false;
 }
 
@@ -141,14 +141,14 @@ static int here_next(struct copy *copy, struct comparison *comparison)
         rows->status = 0;
         int code = rows_next(rows, &comparison->here);
         if (code == CLI_OK) {
-            patience_renew(&copy->target.patience);
+            retry_reset(&copy->target.retry);
             return CLI_OK;
         }
         if (rows->status == TIERKV_GONE) { /* It was changed too much meanwhile */
             return TARGET_ANEW;
         }
-        if (!patience_helps(rows->status) ||
-            !patience_wait(&copy->target.patience, tierkv_client_error_text(copy->cli->client))) {
+        if (!retry_helps(rows->status) ||
+            !retry_wait(&copy->target.retry, tierkv_client_error_text(copy->cli->client))) {
             return list_report(copy->cli, rows->status);
         }
     }
@@ -371,7 +371,7 @@ static int head_reach(struct copy *copy)
 static int follow_finish(struct copy *copy)
 {
     import_resume();
-    copy->patience.most_ms = copy->target.patience.most_ms = copy->target.lease_patience.most_ms =
+    copy->retry.most_ms = copy->target.retry.most_ms = copy->target.lease_retry.most_ms =
         copy->cli->timeout_ms;
     int code = head_reach(copy);
     code = code == CLI_OK ? target_flush(&copy->target) : code;
@@ -409,10 +409,10 @@ int import_copy(struct cli *cli)
     copy = (struct copy){.cli = cli,
                          .deletes = cli->follow || cli->delete,
                          .current_ms = cli_now_ms(CLOCK_MONOTONIC),
-                         .patience = {.who = "the source", .most_ms = most_ms},
+                         .retry = {.who = "the source", .most_ms = most_ms},
                          .target = {.cli = cli,
-                                    .patience = {.who = "the cluster", .most_ms = most_ms},
-                                    .lease_patience = {.who = "a server", .most_ms = most_ms}}};
+                                    .retry = {.who = "the cluster", .most_ms = most_ms},
+                                    .lease_retry = {.who = "a server", .most_ms = most_ms}}};
     int code =
         cli->from_etcd != NULL ? etcd_open(cli, &copy.source) : consul_open(cli, &copy.source);
     if (code != CLI_OK) {

@@ -1,7 +1,7 @@
 /* See leases.h. */
 #include "cli/import/leases.h"
 
-#include "cli/import/patience.h"
+#include "cli/import/retry.h"
 #include "client/call.h"
 #include "client/row.h"
 
@@ -16,7 +16,7 @@
 static enum source_status cluster_fail(struct source *source, const struct tierkv_client *client,
                                        int error)
 {
-    return source_fail(source, patience_helps(error) ? SOURCE_AGAIN : SOURCE_REFUSED, "lease: %s",
+    return source_fail(source, retry_helps(error) ? SOURCE_AGAIN : SOURCE_REFUSED, "lease: %s",
                        tierkv_client_error_text(client));
 }
 

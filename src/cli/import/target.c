@@ -80,11 +80,11 @@ static int operations_send(struct target *target, const struct tierkv_operation 
     for (;;) {
         int status = alone ? changes_put_alone(client, operations, &revision)
                            : tierkv_txn(client, NULL, 0, operations, n, &revision);
-        if (!patience_helps(status)) {
-            patience_renew(&target->patience);
+        if (!retry_helps(status)) {
+            retry_reset(&target->retry);
             return status;
         }
-        if (!patience_wait(&target->patience, tierkv_client_error_text(client))) {
+        if (!retry_wait(&target->retry, tierkv_client_error_text(client))) {
             return status;
         }
         /* A first one that is still on its way does no harm later. */
@@ -208,13 +208,12 @@ static int lease_take(struct target *target, uint64_t lease, enum lease_finding 
     do {
         status =
             leases_take(&target->leases, target->cli->client, target->source, lease, ret_finding);
-    } while (status == SOURCE_AGAIN &&
-             patience_wait(&target->lease_patience, target->source->error));
+    } while (status == SOURCE_AGAIN && retry_wait(&target->lease_retry, target->source->error));
     if (status != SOURCE_OK) {
         fprintf(stderr, "tierkv: %s\n", target->source->error);
         return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;
     }
-    patience_renew(&target->lease_patience);
+    retry_reset(&target->lease_retry);
     return CLI_OK;
 }
 

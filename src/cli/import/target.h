@@ -5,7 +5,7 @@
 
 #include "cli/changes.h"
 #include "cli/import/leases.h"
-#include "cli/import/patience.h"
+#include "cli/import/retry.h"
 
 /* The cluster has lost what was copied before: compare all keys. Beside the exit codes. */
 #define TARGET_ANEW (-1)
@@ -13,7 +13,7 @@
 struct target {
     struct cli *cli;
     struct source *source;
-    struct patience patience, lease_patience;
+    struct retry retry, lease_retry;
     struct leases leases;
     struct tierkv_operation operations[CHANGES_MAX];
     size_t n, bytes;

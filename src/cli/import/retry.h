@@ -1,11 +1,11 @@
 /* Waiting for a server that does not answer, until it does or the user ends the import. */
-#ifndef TIERKV_CLI_IMPORT_PATIENCE_H
-#define TIERKV_CLI_IMPORT_PATIENCE_H
+#ifndef TIERKV_CLI_IMPORT_RETRY_H
+#define TIERKV_CLI_IMPORT_RETRY_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-struct patience {
+struct retry {
     const char *who;   /* For messages */
     uint64_t most_ms;  /* An outage may take so long; 0: any time */
     bool met;          /* It has answered. Before that, it has a second */
@@ -15,12 +15,12 @@ struct patience {
 };
 
 /* Waits a moment before the next try. False: that was the last one. Tells the user of long outages. */
-bool patience_wait(struct patience *patience, const char *why);
+bool retry_wait(struct retry *retry, const char *why);
 /* The server has answered. */
-void patience_renew(struct patience *patience);
+void retry_reset(struct retry *retry);
 
 /* Whether a request that failed with this TIERKV_ code may succeed later. */
-bool patience_helps(int status);
+bool retry_helps(int status);
 
 /* SIGINT and SIGTERM end the import after what it is doing. A second one ends it at once. */
 void import_end_on_signals(void);

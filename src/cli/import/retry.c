@@ -1,5 +1,5 @@
-/* See patience.h. */
-#include "cli/import/patience.h"
+/* See retry.h. */
+#include "cli/import/retry.h"
 
 #include "cli/cli.h"
 
@@ -48,40 +48,39 @@ void import_pause(uint64_t ms)
     }
 }
 
-bool patience_wait(struct patience *patience, const char *why)
+bool retry_wait(struct retry *retry, const char *why)
 {
     uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
-    if (patience->began_ms == 0) {
-        patience->began_ms = now_ms;
-        patience->pause_ms = PAUSE_MS_MIN;
+    if (retry->began_ms == 0) {
+        retry->began_ms = now_ms;
+        retry->pause_ms = PAUSE_MS_MIN;
     }
-    uint64_t lasted_ms = now_ms - patience->began_ms;
-    uint64_t most_ms = patience->met ? patience->most_ms : FIRST_MS;
+    uint64_t lasted_ms = now_ms - retry->began_ms;
+    uint64_t most_ms = retry->met ? retry->most_ms : FIRST_MS;
     if (import_is_ended() || (most_ms != 0 && lasted_ms >= most_ms)) {
         return false;
     }
-    if (lasted_ms >= TELL_MS && !patience->told) {
-        patience->told = true;
-        fprintf(stderr, "tierkv: %s does not answer: %s; the import waits for it\n", patience->who,
+    if (lasted_ms >= TELL_MS && !retry->told) {
+        retry->told = true;
+        fprintf(stderr, "tierkv: %s does not answer: %s; the import waits for it\n", retry->who,
                 why);
     }
-    import_pause(patience->pause_ms);
-    patience->pause_ms =
-        2 * patience->pause_ms < PAUSE_MS_MAX ? 2 * patience->pause_ms : PAUSE_MS_MAX;
+    import_pause(retry->pause_ms);
+    retry->pause_ms = 2 * retry->pause_ms < PAUSE_MS_MAX ? 2 * retry->pause_ms : PAUSE_MS_MAX;
     return true;
 }
 
-void patience_renew(struct patience *patience)
+void retry_reset(struct retry *retry)
 {
-    if (patience->told) {
-        fprintf(stderr, "tierkv: %s answers again\n", patience->who);
+    if (retry->told) {
+        fprintf(stderr, "tierkv: %s answers again\n", retry->who);
     }
-    patience->met = true;
-    patience->told = false;
-    patience->began_ms = 0;
+    retry->met = true;
+    retry->told = false;
+    retry->began_ms = 0;
 }
 
-bool patience_helps(int status)
+bool retry_helps(int status)
 {
     return status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT ||
            status == TIERKV_UNAVAILABLE || status == TIERKV_OUTCOME_UNKNOWN;
