@@ -118,8 +118,8 @@ static int changes_read(struct cli *cli, struct past *past)
     return CLI_OK;
 }
 
-static int key_compare(struct cli *cli, const struct tierkv_row *after, uint64_t revision,
-                       past_difference differs, void *context)
+static int key_report(struct cli *cli, const struct tierkv_row *after, uint64_t revision,
+                      past_difference differs, void *context)
 {
     struct tierkv_row *before = NULL;
     int status =
@@ -160,7 +160,7 @@ int past_compare(struct cli *cli, const struct past_range *range, past_differenc
     int code = status == 0 ? changes_read(cli, &past) : cli_report(cli, status);
     past_unite(&past);
     for (size_t i = 0; i < past.n && code == CLI_OK; i++) {
-        code = key_compare(cli, &past.rows[i], range->revision, differs, context);
+        code = key_report(cli, &past.rows[i], range->revision, differs, context);
     }
     for (size_t i = 0; i < past.n; i++) {
         free(past.rows[i].key);

@@ -2,6 +2,7 @@
 #include "cli/rows.h"
 
 #include "client/row.h"
+#include "common/key.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -68,9 +69,7 @@ int rows_next(struct rows *rows, const struct tierkv_row **ret_row)
 
 int row_compare(const struct tierkv_row *a, const struct tierkv_row *b)
 {
-    size_t n = a->key_len < b->key_len ? a->key_len : b->key_len;
-    int order = memcmp(a->key, b->key, n);
-    return order != 0 ? order : (a->key_len > b->key_len) - (a->key_len < b->key_len);
+    return key_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
 /* ---- Exported files ---- */

@@ -9,6 +9,7 @@
 #include "front/watching_private.h"
 
 #include "base/metrics.h"
+#include "common/key.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -234,10 +235,7 @@ void formers_send(struct watching *watching)
 
 static int keys_compare(const struct watch_event *a, const struct watch_event *b)
 {
-    size_t common = a->key_len < b->key_len ? a->key_len : b->key_len;
-    int order = memcmp(a->key, b->key, common);
-
-    return order != 0 ? order : (int)a->key_len - (int)b->key_len;
+    return key_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
 /* NULL: out of memory. */

@@ -1,6 +1,8 @@
 /* See authorize.h. An identity has the roles of its user, and those of the user anonymous. */
 #include "grants/authorize.h"
 
+#include "common/key.h"
+
 #include <string.h>
 
 struct held {
@@ -80,7 +82,7 @@ static bool held_find(const struct grants *grants, const struct client_identity 
 
 static bool is_before_end(const void *name, size_t n, const void *end, size_t end_len)
 {
-    return end_len == 0 || grants_compare(name, n, end, end_len) < 0;
+    return end_len == 0 || key_compare(name, n, end, end_len) < 0;
 }
 
 /* Among the grants of these rights that end behind the scope's `from`, the one that begins first. */
@@ -96,7 +98,7 @@ static const struct grant *grant_next(const struct held *held, unsigned rights,
                 continue;
             }
             if (first == NULL ||
-                grants_compare(grant->from, grant->from_len, first->from, first->from_len) < 0) {
+                key_compare(grant->from, grant->from_len, first->from, first->from_len) < 0) {
                 first = grant;
             }
             break; /* The role's others begin later */
@@ -109,8 +111,8 @@ static const struct grant *grant_next(const struct held *held, unsigned rights,
 static bool begins_by(const struct grant *grant, const struct scope *scope)
 {
     return grant != NULL &&
-           grants_compare(grant->from, grant->from_len, scope->from_len > 0 ? scope->from : "",
-                          scope->from_len > 0 ? scope->from_len : 1) <= 0;
+           key_compare(grant->from, grant->from_len, scope->from_len > 0 ? scope->from : "",
+                       scope->from_len > 0 ? scope->from_len : 1) <= 0;
 }
 
 /* Follows grants that touch each other, from one that has the scope's `from`. Returns the last one that
@@ -150,8 +152,8 @@ static bool is_own_node(const struct client_identity *identity, const struct sco
 {
     return identity->kind == IDENTITY_NODE &&
            (scope->shape == SCOPE_SOME ||
-            (scope->shape == SCOPE_NODE && grants_compare(identity->name, strlen(identity->name),
-                                                          scope->from, scope->from_len) == 0));
+            (scope->shape == SCOPE_NODE && key_compare(identity->name, strlen(identity->name),
+                                                       scope->from, scope->from_len) == 0));
 }
 
 enum verdict authorize(const struct grants *grants, const struct client_identity *identity,

@@ -1,6 +1,7 @@
 /* See grants.h and draft.h. */
 #include "grants/grants.h"
 
+#include "common/key.h"
 #include "grants/rows.h"
 
 #include <endian.h>
@@ -22,9 +23,7 @@ const char *right_name(unsigned rights)
 
 int grants_compare(const void *a, size_t a_len, const void *b, size_t b_len)
 {
-    const size_t n = a_len < b_len ? a_len : b_len;
-    const int order = n > 0 ? memcmp(a, b, n) : 0;
-    return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
+    return key_compare(a, a_len, b, b_len);
 }
 
 size_t grants_prefix_end(const void *prefix, size_t n, unsigned char *ret_end)

@@ -1,6 +1,8 @@
 /* See rows.h. Rows come from disk and from the network, so everything is checked. */
 #include "grants/rows.h"
 
+#include "common/key.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -132,8 +134,7 @@ bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
     grant.to = grant.from + grant.from_len;
     *room += grant.from_len + grant.to_len;
     *ret_grant = grant;
-    return grant.to_len == 0 ||
-           grants_compare(grant.from, grant.from_len, grant.to, grant.to_len) < 0;
+    return grant.to_len == 0 || key_compare(grant.from, grant.from_len, grant.to, grant.to_len) < 0;
 }
 
 static int grant_order(const void *first, const void *second)
@@ -142,8 +143,8 @@ static int grant_order(const void *first, const void *second)
     if (a->space != b->space) {
         return (int)a->space - (int)b->space;
     }
-    const int order = grants_compare(a->from, a->from_len, b->from, b->from_len);
-    return order != 0 ? order : grants_compare(a->to, a->to_len, b->to, b->to_len);
+    const int order = key_compare(a->from, a->from_len, b->from, b->from_len);
+    return order != 0 ? order : key_compare(a->to, a->to_len, b->to, b->to_len);
 }
 
 static int role_read(json_t *json, size_t row_bytes, struct grants_role *role)

@@ -1,4 +1,5 @@
 /* See changes.h. Runs on the history's thread. */
+#include "common/key.h"
 #include "history/archive.h"
 #include "history/history.h"
 
@@ -84,8 +85,7 @@ static int changes_compare(const void *a, const void *b)
     if (x->number != y->number) {
         return x->number < y->number ? -1 : 1;
     }
-    const struct tree_row row = {.key = x->key, .key_len = x->key_len};
-    return tree_compare(&row, y->key, y->key_len, 0);
+    return key_compare(x->key, x->key_len, y->key, y->key_len);
 }
 
 /* ---- The versions before ---- */

@@ -2,6 +2,7 @@
 #include "history/tree.h"
 
 #include "command/varint.h"
+#include "common/key.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -11,13 +12,9 @@
 
 int tree_compare(const struct tree_row *row, const void *key, size_t key_len, uint64_t revision)
 {
-    size_t common = row->key_len < key_len ? row->key_len : key_len;
-    int order = memcmp(row->key, key, common);
+    const int order = key_compare(row->key, row->key_len, key, key_len);
     if (order != 0) {
         return order;
-    }
-    if (row->key_len != key_len) {
-        return row->key_len < key_len ? -1 : 1;
     }
     return row->revision == revision ? 0 : row->revision > revision ? -1 : 1;
 }

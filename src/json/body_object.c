@@ -3,6 +3,7 @@
 #include "json/body_object.h"
 
 #include "base/utf8.h"
+#include "common/key.h"
 #include "json/body_fault.h"
 
 #include <stdarg.h>
@@ -424,12 +425,8 @@ static int by_name(const void *left, const void *right)
 {
     const struct body_member *a = *(const struct body_member *const *)left;
     const struct body_member *b = *(const struct body_member *const *)right;
-    size_t n = a->name_len < b->name_len ? a->name_len : b->name_len;
-    int order = memcmp(a->name, b->name, n);
+    const int order = key_compare(a->name, a->name_len, b->name, b->name_len);
 
-    if (order == 0) {
-        order = (a->name_len > b->name_len) - (a->name_len < b->name_len);
-    }
     /* Equal names are ordered by their position. */
     return order != 0 ? order : (a->name_at > b->name_at) - (a->name_at < b->name_at);
 }

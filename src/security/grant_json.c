@@ -1,6 +1,8 @@
 /* See grant_json.h. */
 #include "security/grant_json.h"
 
+#include "common/key.h"
+
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -40,7 +42,7 @@ static enum grant_extent extent_of(const struct grant *grant)
 {
     unsigned char end[GRANTS_BOUND_BYTES_MAX];
     const size_t end_len = grants_prefix_end(grant->from, grant->from_len, end);
-    if (grants_compare(end, end_len, grant->to, grant->to_len) == 0) {
+    if (key_compare(end, end_len, grant->to, grant->to_len) == 0) {
         return GRANT_PREFIX;
     }
     return grant->to_len == grant->from_len + 1 && grant->to[grant->from_len] == '\0' &&

@@ -1,6 +1,8 @@
 /* See effects.h. */
 #include "state/effects.h"
 
+#include "common/key.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -95,9 +97,7 @@ static int records_compare(const void *a, const void *b)
 {
     const struct tiers_record *x = *(const struct tiers_record *const *)a;
     const struct tiers_record *y = *(const struct tiers_record *const *)b;
-    int order = memcmp(tiers_record_key(x), tiers_record_key(y),
-                       x->key_len < y->key_len ? x->key_len : y->key_len);
-    return order != 0 ? order : (int)x->key_len - (int)y->key_len;
+    return key_compare(tiers_record_key(x), x->key_len, tiers_record_key(y), y->key_len);
 }
 
 /* No operation names the keys that end with a lease, so they come in their own order. */

@@ -2,6 +2,7 @@
  * so no limit may count them. That is why no piece is scanned more often than it must be. */
 #include "state/ranges.h"
 
+#include "common/key.h"
 #include "state/state.h"
 
 #include <stdlib.h>
@@ -26,9 +27,7 @@ struct piece {
 static int pieces_compare(const void *a, const void *b)
 {
     const struct piece *x = a, *y = b;
-    const size_t common = x->key_len < y->key_len ? x->key_len : y->key_len;
-    const int order = common > 0 ? memcmp(x->key, y->key, common) : 0;
-    return order != 0 ? order : (int)x->key_len - (int)y->key_len;
+    return key_compare(x->key, x->key_len, y->key, y->key_len);
 }
 
 int ranges_open(struct ranges *ranges, struct command_view command)

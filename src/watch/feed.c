@@ -2,6 +2,7 @@
 #include "watch/feed.h"
 
 #include "base/inbox.h"
+#include "common/key.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -40,9 +41,7 @@ static uint64_t revision_of(const struct tiers_record *record)
 
 static int keys_compare(const struct tiers_record *a, const struct tiers_record *b)
 {
-    size_t common = a->key_len < b->key_len ? a->key_len : b->key_len;
-    int order = memcmp(tiers_record_key(a), tiers_record_key(b), common);
-    return order != 0 ? order : (int)a->key_len - (int)b->key_len;
+    return key_compare(tiers_record_key(a), a->key_len, tiers_record_key(b), b->key_len);
 }
 
 static int numbers_compare(const void *a, const void *b)

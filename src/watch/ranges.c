@@ -2,14 +2,9 @@
  * node knows the latest end below it. */
 #include "watch/ranges.h"
 
-#include <string.h>
+#include "common/key.h"
 
-static int bytes_compare(const void *a, size_t a_len, const void *b, size_t b_len)
-{
-    size_t common = a_len < b_len ? a_len : b_len;
-    int order = common > 0 ? memcmp(a, b, common) : 0;
-    return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
-}
+#include <string.h>
 
 /* An end of length 0 is the last one. */
 static int ends_compare(const struct range_keys *a, const struct range_keys *b)
@@ -17,18 +12,18 @@ static int ends_compare(const struct range_keys *a, const struct range_keys *b)
     if (a->to_len == 0 || b->to_len == 0) {
         return (a->to_len == 0) - (b->to_len == 0);
     }
-    return bytes_compare(a->to, a->to_len, b->to, b->to_len);
+    return key_compare(a->to, a->to_len, b->to, b->to_len);
 }
 
 static int keys_compare(const struct range_keys *a, const struct range_keys *b)
 {
-    int order = bytes_compare(a->from, a->from_len, b->from, b->from_len);
+    int order = key_compare(a->from, a->from_len, b->from, b->from_len);
     return order != 0 ? order : ends_compare(a, b);
 }
 
 static bool ends_after(const struct range_keys *keys, const void *key, size_t key_len)
 {
-    return keys->to_len == 0 || bytes_compare(key, key_len, keys->to, keys->to_len) < 0;
+    return keys->to_len == 0 || key_compare(key, key_len, keys->to, keys->to_len) < 0;
 }
 
 size_t range_prefix_end(const void *prefix, size_t n, unsigned char *ret_end)
@@ -56,7 +51,7 @@ size_t range_key_end(const void *key, size_t n, size_t key_bytes_max, unsigned c
 
 bool range_begins_after(const struct range_keys *keys, const void *key, size_t key_len)
 {
-    return bytes_compare(keys->from, keys->from_len, key, key_len) > 0;
+    return key_compare(keys->from, keys->from_len, key, key_len) > 0;
 }
 
 bool range_contains(const struct range_keys *keys, const void *key, size_t key_len)

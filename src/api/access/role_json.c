@@ -2,6 +2,7 @@
 #include "api/access/role_json.h"
 
 #include "common/base64.h"
+#include "common/key.h"
 #include "security/grant_json.h"
 
 #include <stdio.h>
@@ -104,7 +105,7 @@ static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct
                             .from_len = from.len,
                             .to = (unsigned char *)to.base,
                             .to_len = to.len};
-    return to.len == 0 || grants_compare(from.base, from.len, to.base, to.len) < 0
+    return to.len == 0 || key_compare(from.base, from.len, to.base, to.len) < 0
                ? NULL
                : "is empty: to must come after from";
 }
@@ -137,8 +138,8 @@ static void rights_join(struct grant *grants, size_t last)
     struct grant *grant = &grants[last];
     for (const struct grant *other = grants; other < grant; other++) {
         if (other->space == grant->space &&
-            grants_compare(other->from, other->from_len, grant->from, grant->from_len) == 0 &&
-            grants_compare(other->to, other->to_len, grant->to, grant->to_len) == 0) {
+            key_compare(other->from, other->from_len, grant->from, grant->from_len) == 0 &&
+            key_compare(other->to, other->to_len, grant->to, grant->to_len) == 0) {
             grant->rights |= other->rights;
         }
     }

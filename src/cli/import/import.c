@@ -161,7 +161,7 @@ static bool is_equal(const struct tierkv_row *a, const struct tierkv_row *b)
 }
 
 /* What the smallest key of both sides needs. */
-static int key_compare(struct copy *copy, struct comparison *comparison)
+static int key_step(struct copy *copy, struct comparison *comparison)
 {
     const struct tierkv_row *there = comparison->there, *here = comparison->here;
     int order = there == NULL ? 1 : here == NULL ? -1 : row_compare(there, here), code = CLI_OK;
@@ -225,7 +225,7 @@ static int compare_once(struct copy *copy)
     code = code == CLI_OK ? emptiness_check(copy, &comparison) : code;
     while (code == CLI_OK && (comparison.there != NULL || comparison.here != NULL) &&
            !import_is_ended()) {
-        code = key_compare(copy, &comparison);
+        code = key_step(copy, &comparison);
         code = code == CLI_OK ? leases_tend(copy) : code;
     }
     if (code == CLI_OK || code == TARGET_ANEW) {

@@ -4,6 +4,7 @@
 #include "cli/rows.h"
 
 #include "client/call.h"
+#include "common/key.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -143,8 +144,7 @@ int target_divide(struct target *target)
 
 static int operation_compare(const struct tierkv_operation *a, const struct tierkv_row *b)
 {
-    const struct tierkv_row row = {.key = (char *)(uintptr_t)a->key, .key_len = a->key_len};
-    return row_compare(&row, b);
+    return key_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
 /* The place of the key: only its last change counts. */
