@@ -3,8 +3,7 @@
  * there. */
 #include "http/json_stream.h"
 
-#define H2O_USE_LIBUV 0
-#include <h2o.h>
+#include "common/base64.h"
 
 #include <string.h>
 
@@ -15,7 +14,7 @@ void json_stream_open(struct json_stream *stream, const char *head, size_t head_
 
     stream->is_base64 = !json_text_measure(value, value_len, &size);
     if (stream->is_base64) {
-        size = (value_len + 2) / 3 * 4;
+        size = BASE64_BYTES(value_len);
     }
     stream->tail = tail;
     stream->tail_len = strlen(tail);
@@ -35,11 +34,11 @@ static size_t write_value(struct json_stream *stream, char *out, size_t room)
     if (!stream->is_base64) {
         return json_text_fill(out, room, &stream->value, &stream->value_left);
     }
-    n = (room - 1) / 4 * 3; /* The encoder adds a NUL */
+    n = room / 4 * 3;
     n = n < stream->value_left ? n : stream->value_left;
     stream->value += n;
     stream->value_left -= n;
-    return h2o_base64_encode(out, value, n, 0);
+    return base64_encode(out, value, n);
 }
 
 /* Makes the next part in the stream's own buffer. */

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "common/base64.h"
 #include "http/buffers.h"
 #include "http/h2o/linger.h"
 #include "http/respond.h"
@@ -309,7 +310,7 @@ void *websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket
     memcpy(both, key.base, KEY_BYTES);
     memcpy(both + KEY_BYTES, suffix, sizeof(suffix));
     char *accept = h2o_mem_alloc_pool(&req->pool, 2 * sizeof(digest));
-    h2o_base64_encode(accept, SHA1(both, sizeof(both) - 1, digest), sizeof(digest), 0);
+    accept[base64_encode(accept, SHA1(both, sizeof(both) - 1, digest), sizeof(digest))] = '\0';
     req->res.status = 101;
     req->res.reason = "Switching Protocols";
     field_add(req, "upgrade", "websocket");

@@ -2,10 +2,10 @@
 #include "security/audit_line.h"
 
 #include "base/utf8.h"
+#include "common/base64.h"
 
 #include <inttypes.h>
 #include <jansson.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,13 +33,12 @@ static int text_add(json_t *line, const struct audit_text *text)
         return json_object_set_new(line, text->name, string);
     }
     char name[32];
-    unsigned char *encoded = malloc((text->n + 2) / 3 * 4 + 1);
+    char *encoded = base64_string(text->bytes, text->n);
     if (encoded == NULL) {
         return -1;
     }
     snprintf(name, sizeof(name), "%s_base64", text->name);
-    EVP_EncodeBlock(encoded, text->bytes, (int)text->n);
-    const int result = json_object_set_new(line, name, json_string((const char *)encoded));
+    const int result = json_object_set_new(line, name, json_string(encoded));
     free(encoded);
     return result;
 }

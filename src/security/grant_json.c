@@ -1,10 +1,10 @@
 /* See grant_json.h. */
 #include "security/grant_json.h"
 
+#include "common/base64.h"
 #include "common/key.h"
 
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -32,10 +32,10 @@ static int bytes_write(json_t *object, const char *member, const unsigned char *
         return json_object_set_new(object, member, text);
     }
     char name[32];
-    unsigned char encoded[GRANTS_BOUND_BYTES_MAX * 4 / 3 + 8];
+    char encoded[BASE64_BYTES(GRANTS_BOUND_BYTES_MAX)];
     snprintf(name, sizeof(name), "%s_base64", member);
-    EVP_EncodeBlock(encoded, bytes, (int)n);
-    return json_object_set_new(object, name, json_string((const char *)encoded));
+    return json_object_set_new(object, name,
+                               json_stringn(encoded, base64_encode(encoded, bytes, n)));
 }
 
 static enum grant_extent extent_of(const struct grant *grant)

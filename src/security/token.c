@@ -2,6 +2,7 @@
 #include "security/token.h"
 
 #include "command/little_endian.h"
+#include "common/base64.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -24,37 +25,7 @@ _Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, 
 static void text_write(const char *prefix, const unsigned char *bytes, size_t n, char *ret_text)
 {
     memcpy(ret_text, prefix, PREFIX_BYTES);
-    EVP_EncodeBlock((unsigned char *)ret_text + PREFIX_BYTES, bytes, (int)n);
-    for (char *at = ret_text + PREFIX_BYTES; *at != '\0'; at++) {
-        *at = (char)(*at == '+' ? '-' : *at == '/' ? '_' : *at == '=' ? '\0' : *at);
-    }
-}
-
-bool token_base64_decode(const char *text, size_t n, unsigned char *ret_bytes, size_t size,
-                         size_t *ret_n)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    size_t written = 0;
-    unsigned bits = 0, n_bits = 0;
-    for (int i = 0; i < 2 && n > 0 && text[n - 1] == '='; i++) {
-        n--;
-    }
-    for (size_t i = 0; i < n; i++) {
-        const int standard = text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i];
-        const char *digit = standard != '\0' ? strchr(digits, standard) : NULL;
-        if (digit == NULL || (n_bits >= 2 && written == size)) {
-            return false;
-        }
-        bits = bits << 6 | (unsigned)(digit - digits);
-        n_bits += 6;
-        if (n_bits >= 8) {
-            n_bits -= 8;
-            ret_bytes[written++] = (unsigned char)(bits >> n_bits);
-            bits &= (1u << n_bits) - 1;
-        }
-    }
-    *ret_n = written;
-    return n_bits < 6 && bits == 0;
+    base64_encode_url(ret_text + PREFIX_BYTES, bytes, n);
 }
 
 bool token_make(char ret_secret[static TOKEN_TEXT_BYTES])
@@ -102,7 +73,7 @@ static const struct grants_user *login_read(const struct grants *grants, const c
     unsigned char login[LOGIN_BYTES_MAX], mac[MAC_BYTES];
     char name[GRANTS_NAME_BYTES_MAX + 1] = "";
     size_t n;
-    if (!token_base64_decode(text, length, login, sizeof(login), &n) ||
+    if (!base64_decode_strict(text, length, login, sizeof(login), &n) ||
         n <= TIME_BYTES + MAC_BYTES) {
         return NULL;
     }

@@ -26,8 +26,4 @@ bool token_is_login(const char *text, size_t n);
 uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
                         struct client_identity *identity);
 
-/* Decodes base64 in either alphabet, with or without padding. False: it is none, or longer than `size`. */
-bool token_base64_decode(const char *text, size_t n, unsigned char *ret_bytes, size_t size,
-                         size_t *ret_n);
-
 #endif
