@@ -16,16 +16,17 @@
 #include "http/json_stream.h"
 #include "http/query.h"
 #include "http/respond.h"
+#include "json/writer.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #define LIMIT_DEFAULT    100
 #define VALUES_BYTES_MAX (4u << 20)
-#define NAMES_BYTES_MAX  (COMMAND_AUTHOR_BYTES_MAX + HISTORY_USER_BYTES_MAX)
 
 /* Lives in the request's pool. Its parts are the key, the versions and the end. */
 struct answer {
@@ -39,15 +40,15 @@ struct answer {
     size_t part; /* The one in `stream` */
     bool *is_base64;
     struct json_stream stream;
-    /* Text of the stream */
-    char head[384 + ROW_NUMBERS_BYTES + JSON_ESCAPE_BYTES * NAMES_BYTES_MAX + JSON_SLACK_BYTES];
-    size_t left; /* Bytes of the whole answer still to come */
+    struct text head; /* Of the stream */
+    size_t left;      /* Bytes of the whole answer still to come */
 };
 
 static void answer_disposed(void *pointer)
 {
     struct answer *answer = pointer;
 
+    free(answer->head.bytes);
     if (answer->record != NULL) {
         tiers_record_release(answer->record);
     } else {
@@ -68,95 +69,88 @@ static struct answer *answer_new(struct request *request)
 
 /* ---- JSON ---- */
 
-static size_t time_write(char *out, size_t room, uint64_t time_ms)
+static void time_write(struct text *text, uint64_t time_ms)
 {
-    time_t seconds = (time_t)(time_ms / 1000);
+    const time_t seconds = (time_t)(time_ms / 1000);
     struct tm utc;
-    size_t n;
+    char time[64];
 
-    if (time_ms == 0 || gmtime_r(&seconds, &utc) == NULL) {
-        return 0;
+    if (time_ms != 0 && gmtime_r(&seconds, &utc) != NULL) {
+        const size_t n = strftime(time, sizeof(time), "%Y-%m-%dT%H:%M:%S", &utc);
+        snprintf(time + n, sizeof(time) - n, ".%03uZ", (unsigned)(time_ms % 1000));
+        json_put_string(text, "time", time);
     }
-    n = strftime(out, room, ",\"time\":\"%Y-%m-%dT%H:%M:%S", &utc);
-    return n + (size_t)snprintf(out + n, room - n, ".%03uZ\"", (unsigned)(time_ms % 1000));
 }
 
-/* Writes a member, unless its text is empty. Returns its end. */
-static char *member_write(char *out, const char *head, const void *text, size_t n)
+/* Writes a member, unless its string is empty. */
+static void member_write(struct text *text, const char *name, const void *string, size_t n)
 {
-    if (n == 0) {
-        return out;
+    if (n > 0) {
+        json_put_stringn(text, name, string, utf8_prefix(string, n));
     }
-    return stpcpy(json_text_write(stpcpy(out, head), text, utf8_prefix(text, n)), "\"");
-}
-
-static size_t author_write(char *out, const struct history_version *version)
-{
-    static const struct source unknown;
-    char from[SOURCE_TEXT_BYTES];
-    const size_t from_len = memcmp(&version->source, &unknown, sizeof(unknown)) != 0
-                                ? source_text(&version->source, from)
-                                : 0;
-    char *end = member_write(out, ",\"by\":\"", version->author, version->author_len);
-
-    end = member_write(end, ",\"user\":\"", version->user, version->user_len);
-    return (size_t)(member_write(end, ",\"from\":\"", from, from_len) - out);
 }
 
 /* Writes a version up to its value. */
-static size_t version_write(char *out, size_t room, const struct history_version *version,
-                            bool is_base64)
+static void version_write(struct text *text, const struct history_version *version, bool is_base64)
 {
+    static const struct source unknown;
     const struct row row = {.created = version->created,
                             .version = version->version,
                             .flags = version->flags,
                             .expires_ms = version->expires_ms,
                             .claims = &version->claims};
-    size_t n = (size_t)snprintf(out, room, "{\"revision\":%" PRIu64, version->revision);
+    char from[SOURCE_TEXT_BYTES], numbers[ROW_NUMBERS_BYTES];
 
-    n += time_write(out + n, room - n, version->time_ms);
-    n += author_write(out + n, version);
-    n = (size_t)(row_numbers_write(out + n, &row) - out);
-    return n + (size_t)snprintf(out + n, room - n, "%s",
-                                version->deleted ? ",\"deleted\":true"
-                                : is_base64      ? ",\"value_base64\":\""
-                                                 : ",\"value\":\"");
+    json_object_begin(text, NULL);
+    json_put_u64(text, "revision", version->revision);
+    time_write(text, version->time_ms);
+    member_write(text, "by", version->author, version->author_len);
+    member_write(text, "user", version->user, version->user_len);
+    if (memcmp(&version->source, &unknown, sizeof(unknown)) != 0) {
+        member_write(text, "from", from, source_text(&version->source, from));
+    }
+    text_add(text, numbers, (size_t)(row_numbers_write(numbers, &row) - numbers));
+    if (version->deleted) {
+        json_put_bool(text, "deleted", true);
+    } else {
+        json_put_raw(text, is_base64 ? "value_base64" : "value", "\"", 1);
+    }
 }
 
 /* Makes the stream of a part. */
 static void part_open(struct answer *answer, size_t part)
 {
     const struct history_versions *found = &answer->found;
-    const char *value = "", *tail = "";
-    size_t value_len = 0, n, room = sizeof(answer->head);
+    struct text *head = &answer->head;
+    const char *value = "", *tail = "}\n";
+    size_t value_len = 0;
 
+    head->n = 0;
     if (part == 0) {
-        n = (size_t)snprintf(answer->head, room, "{\"key%s\":\"",
-                             answer->is_base64[part] ? "_base64" : "");
+        json_object_begin(head, NULL);
+        json_put_raw(head, answer->is_base64[part] ? "key_base64" : "key", "\"", 1);
         value = answer->key;
         value_len = answer->key_len;
         tail = "\",\"versions\":[";
     } else if (part <= found->n) {
         const struct history_version *version = &found->versions[part - 1];
-        n = version_write(answer->head, room, version, answer->is_base64[part]);
+        version_write(head, version, answer->is_base64[part]);
         value = version->value;
         value_len = version->value_len;
         tail = version->deleted ? part < found->n ? "}," : "}" : part < found->n ? "\"}," : "\"}";
     } else {
-        n = (size_t)snprintf(answer->head, room, "]");
+        json_array_end(head);
         if (found->more) {
-            n += (size_t)snprintf(answer->head + n, room - n, ",\"next\":%" PRIu64,
-                                  found->versions[found->n - 1].revision);
+            json_put_u64(head, "next", found->versions[found->n - 1].revision);
         }
-        n += (size_t)snprintf(answer->head + n, room - n, ",\"oldest\":%" PRIu64 "}\n",
-                              found->oldest);
+        json_put_u64(head, "oldest", found->oldest);
     }
-    assert(n < room);
     answer->part = part;
-    json_stream_open(&answer->stream, answer->head, n, value, value_len, tail);
+    json_stream_open(&answer->stream, head->bytes, head->n, value, value_len, tail);
 }
 
-/* Measures all parts, and notes which must be written in base64. */
+/* Measures all parts, and notes which must be written in base64. Afterwards `head` has room for each
+ * of them, or has failed. */
 static void answer_measure(struct answer *answer, h2o_mem_pool_t *pool)
 {
     size_t n = answer->found.n + 2;
@@ -165,11 +159,11 @@ static void answer_measure(struct answer *answer, h2o_mem_pool_t *pool)
     memset(answer->is_base64, 0, n * sizeof(*answer->is_base64));
     for (size_t part = 0; part < n; part++) {
         part_open(answer, part);
-        answer->left += answer->stream.left;
         if (answer->stream.is_base64) {
             answer->is_base64[part] = true;
-            answer->left += strlen("_base64");
+            part_open(answer, part);
         }
+        answer->left += answer->stream.left;
     }
     part_open(answer, 0);
 }
@@ -201,6 +195,10 @@ static void answer_send(struct request *request, struct answer *answer)
     h2o_req_t *req = request_take(request);
 
     answer_measure(answer, &req->pool);
+    if (answer->head.failed) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
+        return;
+    }
     if (!head && !value_answer_admit(req, loop, answer->left)) {
         return;
     }

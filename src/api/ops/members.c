@@ -60,55 +60,42 @@ static bool failed(struct request *request, const struct replica_operation *oper
     return true;
 }
 
+/* Takes over the object. */
+static void done(struct request *request, json_t *object)
+{
+    struct loop *loop = request->loop;
+
+    respond_object(request_take(request), loop, object, JSON_COMPACT);
+}
+
 static void joined(struct request *request, const struct replica_operation *operation)
 {
-    char text[160];
-    int n;
-
-    if (failed(request, operation)) {
-        return;
+    if (!failed(request, operation)) {
+        done(request, json_pack("{s:s,s:b}", "id", request->change->join.name, "joined", true));
     }
-    n = snprintf(text, sizeof(text), "{\"id\":\"%s\",\"joined\":true}\n",
-                 request->change->join.name);
-    respond_json(request_take(request), request->loop, 200, text, (size_t)n);
 }
 
 static void removed(struct request *request, const struct replica_operation *operation)
 {
-    char text[160];
-    int n;
-
-    if (failed(request, operation)) {
-        return;
+    if (!failed(request, operation)) {
+        done(request, json_pack("{s:s,s:b}", "id", request->change->name, "removed", true));
     }
-    n = snprintf(text, sizeof(text), "{\"id\":\"%s\",\"removed\":true}\n", request->change->name);
-    respond_json(request_take(request), request->loop, 200, text, (size_t)n);
 }
 
 static void replaced(struct request *request, const struct replica_operation *operation)
 {
-    char text[256];
-    int n;
-
-    if (failed(request, operation)) {
-        return;
+    if (!failed(request, operation)) {
+        done(request, json_pack("{s:s,s:s}", "id", request->change->join.name, "replaced",
+                                request->change->name));
     }
-    n = snprintf(text, sizeof(text), "{\"id\":\"%s\",\"replaced\":\"%s\"}\n",
-                 request->change->join.name, request->change->name);
-    respond_json(request_take(request), request->loop, 200, text, (size_t)n);
 }
 
 static void role_changed(struct request *request, const struct replica_operation *operation)
 {
-    char text[160];
-    int n;
-
-    if (failed(request, operation)) {
-        return;
+    if (!failed(request, operation)) {
+        done(request, json_pack("{s:s,s:s}", "id", request->change->name, "role",
+                                operation->type == REPLICA_PROMOTE ? "voter" : "observer"));
     }
-    n = snprintf(text, sizeof(text), "{\"id\":\"%s\",\"role\":\"%s\"}\n", request->change->name,
-                 operation->type == REPLICA_PROMOTE ? "voter" : "observer");
-    respond_json(request_take(request), request->loop, 200, text, (size_t)n);
 }
 
 /* Returns the name of a member, or "" if it is not known. */
@@ -124,18 +111,12 @@ static const char *member_name(const struct replica_status *status, uint64_t raf
 
 static void transferred(struct request *request, const struct replica_operation *operation)
 {
-    struct loop *loop = request->loop;
     struct replica_status status;
-    char text[160];
-    int n;
 
-    if (failed(request, operation)) {
-        return;
+    if (!failed(request, operation)) {
+        replica_status(request->loop->server->options.replica, &status);
+        done(request, json_pack("{s:s}", "leader", member_name(&status, status.leader_id)));
     }
-    replica_status(loop->server->options.replica, &status);
-    n = snprintf(text, sizeof(text), "{\"leader\":\"%s\"}\n",
-                 member_name(&status, status.leader_id));
-    respond_json(request_take(request), loop, 200, text, (size_t)n);
 }
 
 /* If another node is known to lead, no change is begun here. */
