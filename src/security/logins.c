@@ -1,4 +1,4 @@
-/* See logins.h. Allowances are looked at when a login has its turn. So guesses that are sent at once gain
+/* See logins.h. The token buckets are looked at when a login has its turn. So guesses that are sent at once gain
  * nothing, and many connections that bring the same right password cost one hash. */
 #include "security/logins.h"
 
@@ -16,12 +16,12 @@
 #define REMEMBERED_N        4096
 #define BUSY_MS             1000
 
-enum allowance { OF_PAIR, OF_ADDRESS, OF_NAME, OF_PAIR_UNDER_ATTACK, ALLOWANCES_N };
+enum bucket { OF_PAIR, OF_ADDRESS, OF_NAME, OF_PAIR_UNDER_ATTACK, BUCKETS_N };
 
 static const struct {
     uint32_t burst;
     uint64_t interval_us;
-} allowances[ALLOWANCES_N] = {
+} buckets[BUCKETS_N] = {
     [OF_PAIR] = {5, 2000000},
     [OF_ADDRESS] = {20, 500000},
     [OF_NAME] = {20, 2000000},
@@ -45,7 +45,7 @@ struct logins {
     pthread_cond_t changed;
     bool stopping;
     struct queue familiar, others;
-    struct throttle *throttles[ALLOWANCES_N];
+    struct throttle *throttles[BUCKETS_N];
     struct digest pairs[REMEMBERED_N]; /* Addresses and names that have logged in */
 
     struct digest passwords[REMEMBERED_N]; /* Only for the thread */
@@ -110,46 +110,46 @@ static bool is_right(struct logins *logins, const struct login *login)
     return true;
 }
 
-/* ---- Allowances: with the mutex ---- */
+/* ---- Token buckets: with the mutex ---- */
 
-static const void *key_of(enum allowance allowance, const struct pair *pair, size_t *ret_len)
+static const void *key_of(enum bucket bucket, const struct pair *pair, size_t *ret_len)
 {
-    *ret_len = allowance == OF_ADDRESS ? sizeof(pair->network)
-               : allowance == OF_NAME  ? sizeof(pair->name)
-                                       : sizeof(*pair);
-    return allowance == OF_NAME ? (const void *)pair->name : pair;
+    *ret_len = bucket == OF_ADDRESS ? sizeof(pair->network)
+               : bucket == OF_NAME  ? sizeof(pair->name)
+                                    : sizeof(*pair);
+    return bucket == OF_NAME ? (const void *)pair->name : pair;
 }
 
-static uint64_t allowance_wait_us(const struct logins *logins, enum allowance allowance,
-                                  const struct pair *pair)
+static uint64_t bucket_wait_us(const struct logins *logins, enum bucket bucket,
+                               const struct pair *pair)
 {
     size_t n;
-    const void *key = key_of(allowance, pair, &n);
-    return throttle_wait_us(logins->throttles[allowance], key, n, clock_now_us());
+    const void *key = key_of(bucket, pair, &n);
+    return throttle_wait_us(logins->throttles[bucket], key, n, clock_now_us());
 }
 
 static uint64_t wait_us(struct logins *logins, const struct pair *pair)
 {
-    const uint64_t pair_us = allowance_wait_us(logins, OF_PAIR, pair);
+    const uint64_t pair_us = bucket_wait_us(logins, OF_PAIR, pair);
     if (is_familiar(logins, pair)) {
         return pair_us;
     }
-    const uint64_t address_us = allowance_wait_us(logins, OF_ADDRESS, pair);
-    const uint64_t attack_us = allowance_wait_us(logins, OF_PAIR_UNDER_ATTACK, pair);
+    const uint64_t address_us = bucket_wait_us(logins, OF_ADDRESS, pair);
+    const uint64_t attack_us = bucket_wait_us(logins, OF_PAIR_UNDER_ATTACK, pair);
     const uint64_t longer_us = pair_us > address_us ? pair_us : address_us;
     return attack_us > longer_us ? attack_us : longer_us;
 }
 
 static void failure_count(struct logins *logins, const struct pair *pair)
 {
-    const bool attacked = allowance_wait_us(logins, OF_NAME, pair) > 0;
-    for (enum allowance allowance = 0; allowance < ALLOWANCES_N; allowance++) {
+    const bool attacked = bucket_wait_us(logins, OF_NAME, pair) > 0;
+    for (enum bucket bucket = 0; bucket < BUCKETS_N; bucket++) {
         size_t n;
-        const void *key = key_of(allowance, pair, &n);
-        /* An allowance that is used up does not sink further, so that no wait grows without a bound. */
-        if (allowance_wait_us(logins, allowance, pair) == 0 &&
-            (allowance != OF_PAIR_UNDER_ATTACK || attacked)) {
-            throttle_count(logins->throttles[allowance], key, n, clock_now_us());
+        const void *key = key_of(bucket, pair, &n);
+        /* An empty bucket does not sink further, so that no wait grows without a bound. */
+        if (bucket_wait_us(logins, bucket, pair) == 0 &&
+            (bucket != OF_PAIR_UNDER_ATTACK || attacked)) {
+            throttle_count(logins->throttles[bucket], key, n, clock_now_us());
         }
     }
 }
@@ -253,7 +253,7 @@ void logins_submit(struct logins *logins, struct login *login)
 
 static void logins_free(struct logins *logins)
 {
-    for (size_t i = 0; i < ALLOWANCES_N; i++) {
+    for (size_t i = 0; i < BUCKETS_N; i++) {
         throttle_free(logins->throttles[i]);
     }
     pthread_cond_destroy(&logins->changed);
@@ -272,8 +272,8 @@ struct logins *logins_start(void)
     pthread_mutex_init(&logins->mutex, NULL);
     pthread_cond_init(&logins->changed, NULL);
     bool whole = RAND_bytes(logins->secret, sizeof(logins->secret)) == 1;
-    for (size_t i = 0; i < ALLOWANCES_N && whole; i++) {
-        logins->throttles[i] = throttle_new(allowances[i].burst, allowances[i].interval_us);
+    for (size_t i = 0; i < BUCKETS_N && whole; i++) {
+        logins->throttles[i] = throttle_new(buckets[i].burst, buckets[i].interval_us);
         whole = logins->throttles[i] != NULL;
     }
     if (!whole || pthread_create(&logins->thread, NULL, logins_run, logins) != 0) {

@@ -1,6 +1,6 @@
 /* Checks and hashes passwords on a thread of its own, one after the other, and slows down who guesses.
  *
- * Only wrong passwords count, in three allowances:
+ * Only wrong passwords count, in three token buckets:
  *
  *   of an address for a name   5, then one in 2 s
  *   of an address              20, then one in 0.5 s
@@ -8,7 +8,7 @@
  *                              waits a minute
  *
  * So an address that has not failed always gets its try. An address from which a user has logged in is bound
- * only by the first allowance for that user, and has a queue of its own kind. Names that do not exist count like
+ * only by the first bucket for that user, and has a queue of its own kind. Names that do not exist count like
  * others, and take as long. A password that was right is remembered by a keyed digest, and needs no second
  * hash. */
 #ifndef TIERKV_SECURITY_LOGINS_H

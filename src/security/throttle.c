@@ -1,4 +1,4 @@
-/* See throttle.h. A key has one number: the time at which its allowance is whole again. */
+/* See throttle.h. A key has one number: the time at which its bucket is full again. */
 #include "security/throttle.h"
 
 #include <openssl/rand.h>
@@ -38,7 +38,7 @@ void throttle_free(struct throttle *throttle)
     free(throttle);
 }
 
-/* The key's place in its set, or else the one with the most allowance. */
+/* The key's place in its set, or else the one with the most tokens. */
 static size_t way_find(const struct place set[static WAYS], uint64_t hash)
 {
     size_t least = 0;

@@ -1,7 +1,7 @@
-/* Limits how often something may happen for one key, such as an address. Each key has an allowance that
- * grows back with time.
+/* Limits how often something may happen for one key, such as an address. Each key has a token bucket that
+ * refills with time.
  *
- * Memory is fixed. A new key takes the place of one that has used little of its allowance. Keys are hashed
+ * Memory is fixed. A new key takes the place of one that has used few of its tokens. Keys are hashed
  * with a secret, so that nobody can aim at another's place. No lock and no clock: the caller has both. */
 #ifndef TIERKV_SECURITY_THROTTLE_H
 #define TIERKV_SECURITY_THROTTLE_H

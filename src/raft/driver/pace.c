@@ -15,7 +15,7 @@
 /* The weight of the last window in the usual time, and in the growth of the log. */
 #define USUAL_WEIGHT  0.02
 #define GROWTH_WEIGHT 0.2
-/* After this time without a call of pace_allowance, nobody is being caught up. */
+/* After this time without a call of pace_available, nobody is being caught up. */
 #define IDLE_MS 1000
 /* The most that may be sent at once after a pause. */
 #define BURST_SECONDS 0.1
@@ -80,28 +80,28 @@ void pace_committed(struct pace *pace, uint64_t now_ms, uint64_t took_ms, size_t
     pace->window_bytes += (double)bytes;
 }
 
-size_t pace_allowance(struct pace *pace, uint64_t now_ms)
+size_t pace_available(struct pace *pace, uint64_t now_ms)
 {
     pace_tick(pace, now_ms);
     if (pace->bytes_per_second == 0) {
         speed_set(pace, SPEED_FIRST);
-        pace->allowance = 0;
+        pace->bucket_bytes = 0;
         pace->asked_ms = now_ms - 1;
     }
     if (now_ms > pace->asked_ms) {
-        pace->allowance += pace->bytes_per_second * (double)(now_ms - pace->asked_ms) / 1000;
+        pace->bucket_bytes += pace->bytes_per_second * (double)(now_ms - pace->asked_ms) / 1000;
     }
     double most = pace->bytes_per_second * BURST_SECONDS;
-    if (pace->allowance > most) {
-        pace->allowance = most;
+    if (pace->bucket_bytes > most) {
+        pace->bucket_bytes = most;
     }
     pace->asked_ms = now_ms;
-    return pace->allowance > 0 ? (size_t)pace->allowance : 0;
+    return pace->bucket_bytes > 0 ? (size_t)pace->bucket_bytes : 0;
 }
 
 void pace_sent(struct pace *pace, size_t bytes)
 {
-    pace->allowance -= (double)bytes;
+    pace->bucket_bytes -= (double)bytes;
 }
 
 void pace_lost(struct pace *pace)

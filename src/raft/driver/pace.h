@@ -16,10 +16,10 @@
 
 struct pace {
     double bytes_per_second; /* 0: nobody is being caught up */
-    double allowance;        /* Bytes that may be sent now */
+    double bucket_bytes;     /* A token bucket: bytes that may be sent now */
     double usual_ms;       /* How long commits take when nobody is being caught up; 0: not known */
     double growth;         /* Growth of the log, in bytes per second */
-    uint64_t asked_ms;     /* When pace_allowance was last called; 0: never */
+    uint64_t asked_ms;     /* When pace_available was last called; 0: never */
     uint64_t window_ms;    /* When the current window began; 0: none */
     double window_took_ms; /* Sum over the commits of the window */
     unsigned window_commits;
@@ -32,8 +32,8 @@ struct pace {
 void pace_committed(struct pace *pace, uint64_t now_ms, uint64_t took_ms, size_t bytes);
 
 /* The number of bytes that may be sent now. */
-size_t pace_allowance(struct pace *pace, uint64_t now_ms);
-/* This many bytes were sent. Bytes beyond the allowance reduce the next one. */
+size_t pace_available(struct pace *pace, uint64_t now_ms);
+/* This many bytes were sent. Bytes beyond the available ones become a debt of the bucket. */
 void pace_sent(struct pace *pace, size_t bytes);
 /* Entries were not confirmed in time. Returns to the first speed, if the present one is higher. */
 void pace_lost(struct pace *pace);

@@ -297,7 +297,7 @@ static bool pace(struct driver *driver, struct driver_peer *peer, raft_index mat
     if (!term_of(driver, match, &append->prev_log_term)) {
         return false;
     }
-    *ret_bytes_max = pace_allowance(&driver->pace, now);
+    *ret_bytes_max = pace_available(&driver->pace, now);
     if (*ret_bytes_max == 0 && !heartbeat_due) {
         return false;
     }

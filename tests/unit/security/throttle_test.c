@@ -1,4 +1,4 @@
-/* Allowances of keys. */
+/* Token buckets of keys. */
 #include "security/throttle.h"
 
 #include "lib/test.h"

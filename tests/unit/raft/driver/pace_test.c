@@ -18,7 +18,7 @@ static uint64_t catch_up(struct pace *pace, uint64_t *now_ms, uint64_t until_ms,
         if (*now_ms % 10 == 0) {
             pace_committed(pace, *now_ms, took_ms, entry_bytes);
         }
-        size_t allowed = pace_allowance(pace, *now_ms);
+        size_t allowed = pace_available(pace, *now_ms);
         pace_sent(pace, allowed);
         taken += allowed;
     }
@@ -90,13 +90,13 @@ static void no_pause_saves_up_more_than_a_tenth_of_a_second(void **unused)
 {
     struct pace pace = {0};
 
-    pace_allowance(&pace, BEGIN_MS);
-    assert_in_range(pace_allowance(&pace, BEGIN_MS + 900), MIB / 2, 2 * MIB);
+    pace_available(&pace, BEGIN_MS);
+    assert_in_range(pace_available(&pace, BEGIN_MS + 900), MIB / 2, 2 * MIB);
     /* A clock that goes back gives nothing. */
-    size_t allowed = pace_allowance(&pace, BEGIN_MS + 900);
-    assert_int_equal(pace_allowance(&pace, BEGIN_MS), allowed);
+    size_t allowed = pace_available(&pace, BEGIN_MS + 900);
+    assert_int_equal(pace_available(&pace, BEGIN_MS), allowed);
     pace_sent(&pace, 4 * allowed);
-    assert_int_equal(pace_allowance(&pace, BEGIN_MS + 10), 0);
+    assert_int_equal(pace_available(&pace, BEGIN_MS + 10), 0);
 }
 
 static void what_is_lost_brings_it_back_to_its_beginning(void **unused)
