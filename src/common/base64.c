@@ -1,17 +1,33 @@
 /* See base64.h. */
 #include "common/base64.h"
 
+#include <endian.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
-static inline void group_write(char *out, uint32_t group)
+/* clang-format off */
+#define ROW(a) \
+    a "A" a "B" a "C" a "D" a "E" a "F" a "G" a "H" a "I" a "J" a "K" a "L" a "M" \
+    a "N" a "O" a "P" a "Q" a "R" a "S" a "T" a "U" a "V" a "W" a "X" a "Y" a "Z" \
+    a "a" a "b" a "c" a "d" a "e" a "f" a "g" a "h" a "i" a "j" a "k" a "l" a "m" \
+    a "n" a "o" a "p" a "q" a "r" a "s" a "t" a "u" a "v" a "w" a "x" a "y" a "z" \
+    a "0" a "1" a "2" a "3" a "4" a "5" a "6" a "7" a "8" a "9" a "+" a "/"
+/* The two digits for each value of 12 bits. */
+static const char pairs[] =
+    ROW("A") ROW("B") ROW("C") ROW("D") ROW("E") ROW("F") ROW("G") ROW("H") ROW("I") ROW("J")
+    ROW("K") ROW("L") ROW("M") ROW("N") ROW("O") ROW("P") ROW("Q") ROW("R") ROW("S") ROW("T")
+    ROW("U") ROW("V") ROW("W") ROW("X") ROW("Y") ROW("Z") ROW("a") ROW("b") ROW("c") ROW("d")
+    ROW("e") ROW("f") ROW("g") ROW("h") ROW("i") ROW("j") ROW("k") ROW("l") ROW("m") ROW("n")
+    ROW("o") ROW("p") ROW("q") ROW("r") ROW("s") ROW("t") ROW("u") ROW("v") ROW("w") ROW("x")
+    ROW("y") ROW("z") ROW("0") ROW("1") ROW("2") ROW("3") ROW("4") ROW("5") ROW("6") ROW("7")
+    ROW("8") ROW("9") ROW("+") ROW("/");
+/* clang-format on */
+
+static inline void group_write(char *out, size_t group)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-    out[0] = digits[group >> 18];
-    out[1] = digits[group >> 12 & 63];
-    out[2] = digits[group >> 6 & 63];
-    out[3] = digits[group & 63];
+    memcpy(out, pairs + 2 * (group >> 12), 2);
+    memcpy(out + 2, pairs + 2 * (group & 0xfff), 2);
 }
 
 size_t base64_encode(char *out, const void *bytes, size_t n)
@@ -19,6 +35,13 @@ size_t base64_encode(char *out, const void *bytes, size_t n)
     const unsigned char *from = bytes;
     size_t left = n;
 
+    for (; left >= sizeof(uint64_t); left -= 6, from += 6, out += 8) {
+        uint64_t word;
+        memcpy(&word, from, sizeof(word));
+        word = be64toh(word);
+        group_write(out, word >> 40);
+        group_write(out + 4, word >> 16 & 0xffffff);
+    }
     for (; left >= 3; left -= 3, from += 3, out += 4) {
         group_write(out, (uint32_t)from[0] << 16 | (uint32_t)from[1] << 8 | from[2]);
     }
