@@ -6,6 +6,7 @@
 #include "history/derive.h"
 #include "log/files.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -37,6 +38,7 @@ static void volume_close(struct volume *volume)
 
 int archive_volume_use(struct archive *archive, size_t i)
 {
+    assert(i < archive->n_volumes);
     struct volume *volume = &archive->volumes[i];
     char name[32];
     if (volume->fd < 0) {
@@ -77,6 +79,7 @@ static int volume_add(struct archive *archive, const struct volume *volume)
  * so the newest of them goes first. */
 static int volumes_remove(struct archive *archive, size_t n)
 {
+    assert(n <= archive->n_volumes);
     int error = 0;
     if (n == 0) {
         return 0;
@@ -228,6 +231,8 @@ static int volume_finish(struct archive *archive)
     if (error != 0) {
         return error;
     }
+    assert(finished.last_index ==
+           archive->writer.place.index); /* The next one follows without a gap */
     error = volume_add(archive, &finished);
     return error == 0 ? writer_begin(&archive->writer, finished.number + 1) : error;
 }

@@ -3,6 +3,7 @@
 
 #include "log/files.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -36,6 +37,7 @@ static uint64_t check(const void *contents, uint64_t volume, uint64_t number)
 
 int block_flush(struct block_writer *writer)
 {
+    assert(writer->used % BLOCK_BYTES == 0);
     uint64_t first = writer->next - writer->used / BLOCK_BYTES;
     int error = bytes_write(writer->fd, first * BLOCK_BYTES, writer->buffer, writer->used);
     writer->used = 0;
@@ -51,6 +53,7 @@ int block_put(struct block_writer *writer, const void *contents)
             return -ENOMEM;
         }
     }
+    assert(writer->used + BLOCK_BYTES <= writer->capacity);
     unsigned char *block = writer->buffer + writer->used;
     uint64_t sum = check(contents, writer->volume, writer->next);
     memcpy(block, contents, BLOCK_ROOM);

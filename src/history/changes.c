@@ -3,6 +3,7 @@
 #include "history/archive.h"
 #include "history/history.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +109,7 @@ static int previous_take(void *context, const struct archive_change *found)
 
 static void changes_cut(struct history_changes *changes, size_t n)
 {
+    assert(n <= changes->n);
     while (changes->n > n) {
         struct history_change *change = &changes->changes[--changes->n];
         free((void *)(uintptr_t)change->key);

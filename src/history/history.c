@@ -7,6 +7,7 @@
 #include "history/outcome_queue.h"
 #include "log/reader.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -157,6 +158,7 @@ static void files_open(struct history *history)
 
 static void begin_anew(struct history *history)
 {
+    assert(history->trouble == 0 && history->news.begin);
     struct news *news = &history->news;
     int error = archive_restart(&history->archive, &news->from);
     news->begin = history->lost = false;
@@ -208,6 +210,7 @@ static void piece_read(struct history *history)
 {
     struct news *news = &history->news;
     uint64_t next = history->archive.writer.place.index + 1;
+    assert(history->trouble == 0 && next <= news->upto);
     uint64_t left = news->upto - next + 1;
     struct log_entry entries[PIECE_ENTRIES];
     size_t n;
@@ -230,6 +233,7 @@ static void answer(struct history *history, struct history_query *query)
 {
     struct archive *archive = &history->archive;
     int error = history->trouble;
+    assert(error != 0 || query->index <= archive->writer.place.index); /* See query_take */
     if (error == 0 && query->changes != NULL) {
         error = history_changes_find(archive, query->changes, query->before);
     } else if (error == 0) {
@@ -374,6 +378,7 @@ struct history *history_start(const struct history_options *options)
 
 void history_stop(struct history *history)
 {
+    assert(!history->stopping);
     pthread_mutex_lock(&history->mutex);
     history->stopping = true;
     pthread_cond_signal(&history->changed);
@@ -392,6 +397,7 @@ void history_stop(struct history *history)
 
 void history_free(struct history *history)
 {
+    assert(history->stopped);
     outcome_queue_clear(&history->outcomes);
     free((char *)(uintptr_t)history->options.directory);
     free((char *)(uintptr_t)history->options.log_directory);
@@ -491,6 +497,7 @@ void history_status(const struct history *history, struct history_status *ret_st
 
 void history_submit(struct history *history, struct history_query *query)
 {
+    assert(query->done != NULL);
     query->next = NULL;
     query->versions = (struct history_versions){0};
     pthread_mutex_lock(&history->mutex);

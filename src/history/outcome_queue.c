@@ -1,6 +1,7 @@
 /* See outcome_queue.h. */
 #include "history/outcome_queue.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,6 +31,7 @@ void outcome_queue_clear(struct outcome_queue *queue)
 
 bool outcome_queue_add(struct outcome_queue *queue, struct told_outcome *told, bool needed)
 {
+    assert(queue->first == NULL ? queue->end == &queue->first : queue->first->index < told->index);
     size_t bytes = queue->bytes + sizeof(*told) + told->bytes;
     if (bytes > (needed ? OUTCOME_QUEUE_BYTES_MAX : OUTCOME_QUEUE_BYTES_MAX / 2)) {
         return false;
@@ -47,6 +49,7 @@ struct told_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t in
         queue->first = first->next;
         queue->end = first->next == NULL ? &queue->first : queue->end;
         queue->bytes -= sizeof(*first) + first->bytes;
+        assert((queue->first == NULL) == (queue->bytes == 0));
         if (first->index == index) {
             return first;
         }

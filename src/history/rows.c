@@ -3,6 +3,7 @@
 
 #include "history/filter.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -65,6 +66,7 @@ int rows_add(struct rows *rows, const struct tree_row *row)
 
 void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row)
 {
+    assert(i < rows->n);
     const struct row *row = &rows->rows[i];
     *ret_row = (struct tree_row){.key = rows->keys + row->key,
                                  .key_len = row->key_len,
@@ -108,6 +110,7 @@ static bool stride_has(const uint32_t hashes[static STRIDE], uint32_t hash)
 
 size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n)
 {
+    assert(n <= rows->n);
     uint32_t hash = (uint32_t)filter_hash(key, key_len);
     while (n > 0) {
         size_t first = n > STRIDE ? n - STRIDE : 0;
@@ -138,6 +141,7 @@ struct sorted {
 
 static uint64_t part_of(const struct rows *rows, const struct row *row, size_t at)
 {
+    assert(at <= row->key_len);
     size_t left = row->key_len - at;
     uint64_t bytes = 0;
     memcpy(&bytes, rows->keys + row->key + at, left < PART_BYTES ? left : PART_BYTES);

@@ -10,6 +10,7 @@
 #include "log/files.h"
 #include "log/format.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -86,6 +87,7 @@ static int save(struct writer *writer, bool all)
     struct volume *volume = &writer->volume;
     size_t whole = writer->used / BLOCK_BYTES * BLOCK_BYTES;
     size_t bytes = all ? log_round_up(writer->used, BLOCK_BYTES) : whole;
+    assert(bytes <= writer->capacity && volume->unsaved_offset % BLOCK_BYTES == 0);
     if (bytes == 0) {
         return 0;
     }
@@ -223,6 +225,7 @@ static int group_add(struct writer *writer, uint64_t index, const struct log_ent
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
                const void *outcome, size_t outcome_bytes)
 {
+    assert(writer->volume.fd >= 0 && index == writer->place.index + 1);
     struct volume *volume = &writer->volume;
     if (entry->type == writer->command_type) {
         const struct log_entry before = {
@@ -233,6 +236,7 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
         if (error != 0) {
             return error;
         }
+        assert(volume->entries_end == volume->unsaved_offset + writer->used);
         volume->last_revision = writer->place.revision;
     }
     writer->place.index = volume->last_index = index;
@@ -439,6 +443,7 @@ static int directory_put(struct writer *writer, struct block_writer *blocks)
 
 int writer_finish(struct writer *writer, struct volume *ret_volume)
 {
+    assert(writer->volume.fd >= 0);
     struct volume *volume = &writer->volume;
     struct block_writer blocks = {.fd = volume->fd,
                                   .volume = volume->number,

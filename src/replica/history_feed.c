@@ -4,6 +4,7 @@
 #include "history/history.h"
 #include "replica/replica_private.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -298,6 +299,7 @@ static bool is_out_of_reach(const struct replica *replica)
 
 void history_feed_take(struct replica *replica, struct replica_operation *operation)
 {
+    assert(operation->type == REPLICA_HISTORY || operation->type == REPLICA_CHANGES);
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
     if (operation->type == REPLICA_CHANGES && operation->changes->after >= applied.revision) {

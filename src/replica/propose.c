@@ -143,6 +143,7 @@ static bool batch_submit(struct replica *replica)
     struct propose *propose = &replica->propose;
     struct raft_buffer entry;
     size_t n = batch_choose(replica, &entry.len);
+    assert(n > 0);
     size_t bytes = entry.len;
     bool deletes = health_deletes_apart(replica) && propose->pending->deletes;
     if (!health_reserve(replica, entry.len, deletes || propose->pending->reply == NULL)) {
@@ -250,6 +251,7 @@ static struct propose_batch *batch_take(struct replica *replica, raft_index inde
             propose->batches_end = &propose->batches;
         }
         propose->n_batches--;
+        assert((propose->batches == NULL) == (propose->n_batches == 0));
         if (batch->index == index && batch->term == term) {
             return batch;
         }

@@ -9,6 +9,8 @@
 
 #include "base/clock.h"
 
+#include <assert.h>
+
 int queue_open(struct queue *queue)
 {
     queue->inbox = inbox_new();
@@ -77,6 +79,7 @@ int replica_submit(struct replica *replica, struct replica_operation *operation)
 
 void queue_return_now(struct replica *replica, struct replica_operation *operation, int status)
 {
+    assert(operation->reply != NULL && operation->type != REPLICA_WRITE);
     operation->status = status;
     atomic_fetch_sub(&replica->queue.waiting_n, 1);
     inbox_put_chain(operation->reply, &operation->item, &operation->item);

@@ -19,6 +19,7 @@
 #include "state/store.h"
 #include "state/txn.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -35,7 +36,8 @@ struct state {
     uint64_t compacted;    /* See COMMAND_COMPACT */
     uint64_t index;        /* Of the current entry */
     uint64_t skipped_last; /* Of the current COMMAND_CLUSTER_RESET */
-    bool members_changed;  /* It has changed the cluster */
+    bool is_applying;      /* An entry: hooks must not call what needs the state between entries */
+    bool members_changed;  /* The current entry has changed the cluster */
     bool is_repeated;      /* The current command has got the result of an earlier one */
     struct cluster cluster;
     struct access access;
@@ -235,6 +237,7 @@ static const void *request_of(struct command_view command)
 static int apply_once(struct state *state, const struct command_view *command,
                       struct state_result *ret_result)
 {
+    assert(!state->store.taken);
     const void *request = request_of(*command);
     const struct state_result *first =
         request != NULL ? requests_find(&state->requests, request) : NULL;
@@ -296,6 +299,7 @@ static void reset_bump_revision(struct state *state)
 
 bool state_revision_is_lost(struct state *state, uint64_t revision, uint64_t *ret_oldest)
 {
+    assert(!state->is_applying);
     struct tiers *tiers = state->store.tiers;
     struct tiers_meta before, now;
     if (state->cluster.id_before == 0 ||
@@ -440,6 +444,7 @@ static int check_members(struct command_entry_view entry)
 bool state_entry_member(struct state *state, const void *entry, size_t bytes, uint64_t raft_id,
                         struct command_member *ret_member)
 {
+    assert(!state->is_applying);
     struct command_entry_view view;
     bool found = false;
     if (command_entry_decompress(state->decompressor, entry, bytes, &entry, &bytes) != 0 ||
@@ -481,6 +486,8 @@ static int apply_commands(struct state *state, struct command_entry_view view,
             state->hooks.carried_out(state->hooks.context, state->index, (uint32_t)i, &whole,
                                      result.revision);
         }
+        assert(error != 0 || result.status != STATE_POSTPONED ||
+               !state->store.taken); /* It comes again */
         effects_order(&state->effects, command.type);
         if (error == 0 && results != NULL && i < n_results) {
             results[i] = result;
@@ -495,6 +502,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
                       struct state_result *results, size_t n_results,
                       struct state_effects *ret_effects)
 {
+    assert(!state->is_applying);
     struct command_entry_view view;
     int error = command_entry_decompress(state->decompressor, entry, bytes, &entry, &bytes);
     if (error == 0) {
@@ -516,7 +524,9 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
         state->hooks.outcome_due(state->hooks.context, index);
     }
     tiers_apply_begin(state->store.tiers, index);
+    state->is_applying = true;
     error = apply_commands(state, view, results, n_results);
+    state->is_applying = false;
     if (error != 0) {
         return error;
     }
@@ -528,11 +538,13 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 
 void state_effects_release(struct state *state)
 {
+    assert(!state->is_applying);
     effects_release(&state->effects);
 }
 
 int state_apply_empty(struct state *state, uint64_t index)
 {
+    assert(!state->is_applying);
     tiers_apply_begin(state->store.tiers, index);
     tiers_apply_end(state->store.tiers);
     return 0;
@@ -542,11 +554,13 @@ int state_apply_empty(struct state *state, uint64_t index)
 
 int state_leases(struct state *state, state_lease_visit visit, void *context)
 {
+    assert(!state->is_applying);
     return lease_each(&state->store, visit, context);
 }
 
 int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visit, void *context)
 {
+    assert(!state->is_applying);
     unsigned char text[COMMAND_LEASE_TEXT_MAX];
     struct state_lease found;
     int error = lease_get(&state->store, lease, &found, text);
@@ -555,6 +569,7 @@ int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visi
 
 int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit, void *context)
 {
+    assert(!state->is_applying);
     return lease_keys(&state->store, lease, visit, context);
 }
 
@@ -566,5 +581,6 @@ uint64_t state_expires_first_ms(const struct state *state)
 int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
                    void *context)
 {
+    assert(!state->is_applying);
     return lease_expiring(&state->store, until_ms, n_max, visit, context);
 }

@@ -1,6 +1,7 @@
 /* See cluster.h. */
 #include "state/cluster.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -109,6 +110,7 @@ static int cluster_reset(struct change *change, uint64_t id, uint64_t survivor)
 int cluster_apply(struct cluster *cluster, struct command_view *command, cluster_changed changed,
                   void *context, int *ret_status)
 {
+    assert(cluster->members_max <= STATE_MEMBERS_MAX);
     struct change change = {.cluster = cluster, .changed = changed, .context = context};
     struct command_op op;
     *ret_status = 0;

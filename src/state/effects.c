@@ -3,6 +3,7 @@
 
 #include "common/key.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -103,6 +104,7 @@ static int records_compare(const void *a, const void *b)
 /* No operation names the keys that end with a lease, so they come in their own order. */
 void effects_order(struct effects *effects, enum command_type type)
 {
+    assert(effects->n_before <= effects->n_changes);
     size_t n = effects->n_changes - effects->n_before;
     if (n > 1 && (type == COMMAND_LEASE_END || type == COMMAND_NAMING)) {
         qsort(effects->changes + effects->n_before, n, sizeof(*effects->changes), records_compare);

@@ -4,6 +4,7 @@
 #include "command/little_endian.h"
 #include "state/session.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <string.h>
 
@@ -239,6 +240,7 @@ static int keys_collect(struct store *store, const struct state_lease *lease,
     store->n_ended += ret_ending->keys.n;
     store->ended_bytes += ret_ending->bytes;
     store->entry_work += ret_ending->keys.n + ret_ending->bytes / STORE_WORK_BYTES;
+    assert(!store->has_limits || store->n_ended <= COMMAND_RANGE_KEYS_MAX);
     return more;
 }
 
@@ -341,6 +343,7 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
     struct expiring expiring = {.n_max = n_max, .until_ms = until_ms, .first_ms = UINT64_MAX};
     int error = rows_scan(store, STORE_ROW_EXPIRES, 0, 0, visit_expiring, &expiring);
     error = error > 0 ? 0 : error;
+    assert(error != 0 || expiring.keys.n % 2 == 0);
     if (error == 0) {
         store->expires_first_ms = expiring.first_ms;
     }

@@ -1,6 +1,7 @@
 /* See member_table.h. */
 #include "state/member_table.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,7 @@ bool member_table_set(struct member_table *table, const struct command_member *m
         table->n++;
     }
     table->rows[i] = *member;
+    assert(i + 1 == table->n || member->raft_id < table->rows[i + 1].raft_id);
     return true;
 }
 

@@ -242,6 +242,7 @@ int names_apply(struct names *names, struct command_view command, struct state_r
         txn.changes_max = 0; /* What follows removes at most one node for each change */
         error = catalog_store(names, &txn);
     }
+    assert(ret_result->status == 0 || !names->store->taken); /* A refusal changes nothing */
     names->store->entry_work += txn.n_changes;
     catalog_txn_free(&txn);
     return error;

@@ -5,6 +5,7 @@
 #include "common/key.h"
 #include "state/state.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,6 +33,7 @@ static int pieces_compare(const void *a, const void *b)
 
 int ranges_open(struct ranges *ranges, struct command_view command)
 {
+    assert(ranges->n == 0);
     struct piece *pieces = calloc(1 + 2 * (size_t)command.n_ops, sizeof(*pieces));
     size_t n = 1; /* The first piece begins before all keys */
     if (pieces == NULL) {
@@ -63,6 +65,7 @@ void ranges_close(struct ranges *ranges)
 /* The piece that contains the key. */
 static struct piece *piece_find(const struct ranges *ranges, const void *key, size_t key_len)
 {
+    assert(ranges->n > 0);
     const struct piece wanted = {.key = key, .key_len = key_len};
     size_t low = 0, high = ranges->n;
     while (high - low > 1) {
@@ -178,6 +181,7 @@ int ranges_delete(struct ranges *ranges, struct store *store, const struct comma
     int error = 0;
     for (const struct piece *behind = piece_behind(ranges, op); piece < behind && error == 0;
          piece++) {
+        assert(piece->is_scanned && piece->is_deleted); /* ranges_check has counted it */
         error = piece->has_keys ? piece_scan(ranges, store, piece, key_collect, &keys) : 0;
         piece->has_keys = false;
     }

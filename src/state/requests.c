@@ -4,6 +4,7 @@
 
 #include "command/little_endian.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
@@ -151,6 +152,8 @@ static struct saved_row *row_begin(struct requests *requests, uint64_t index, ui
 int requests_add(struct requests *requests, uint64_t index, uint64_t time_ms, const void *id,
                  const struct state_result *result)
 {
+    assert(result->status != STATE_POSTPONED); /* The command is yet to be carried out */
+    assert(requests->open == NULL || requests->open->index == index);
     struct state_result copy;
     if (requests->open == NULL && row_begin(requests, index, time_ms) == NULL) {
         return TIERS_NO_MEMORY;
@@ -195,6 +198,7 @@ void requests_free(struct requests *requests)
     while (requests->oldest != NULL) {
         oldest_free(requests);
     }
+    assert(requests->n == 0 && requests->bytes == 0);
     free(requests->buckets);
     *requests = (struct requests){0};
 }
@@ -235,6 +239,7 @@ static int row_store(const struct saved_row *row, struct store *store)
             little_endian_put(at, result->counts[i], 4);
         }
     }
+    assert(at == value + row->bytes);
     struct row_key key = row_key(row->index);
     int error = store_row_put(store, key.bytes, sizeof(key.bytes), value, row->bytes);
     free(value);
@@ -249,6 +254,7 @@ int requests_end(struct requests *requests, struct store *store)
     }
     requests->open = NULL;
     int error = row_store(row, store);
+    assert(row == requests->newest);
     while (error == 0 && requests->oldest != row &&
            (requests->bytes > REQUESTS_BYTES_MAX ||
             requests->oldest->age_ms + REQUESTS_AGE_MS < row->age_ms)) {

@@ -1,6 +1,7 @@
 /* See store.h. */
 #include "state/store.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,6 +53,8 @@ int store_bind(struct store *store)
 void store_row_key(enum store_row row, uint64_t number, const void *key, size_t key_len,
                    unsigned char ret_key[static STORE_ROW_KEY_BYTES])
 {
+    assert(row == STORE_ROW_LEASE_KEY || row == STORE_ROW_EXPIRES || row == STORE_ROW_DELAY ||
+           row == STORE_ROW_ORPHAN);
     XXH128_canonical_t hash;
     uint64_t stored = htobe64(number);
     XXH128_canonicalFromHash(&hash, XXH3_128bits(key, key_len));
@@ -182,6 +185,7 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
                    const struct tiers_claims *claims)
 {
+    assert(store->taken); /* The key keeps its own revisions */
     int error = key_bind(store, op, &(struct bonds){0}, meta->expires_ms, claims);
     return error != 0 ? error
                       : tiers_put_meta(store->tiers, TIERS_SPACE_USER, op->key, op->key_len,
@@ -235,6 +239,7 @@ int store_keys_add(struct store_keys *keys, const void *key, size_t key_len)
 
 const void *store_keys_next(const struct store_keys *keys, size_t *at, size_t *ret_key_len)
 {
+    assert(*at < keys->used);
     uint16_t length;
     memcpy(&length, keys->bytes + *at, sizeof(length));
     const void *key = keys->bytes + *at + sizeof(length);

@@ -5,6 +5,7 @@
 #include "state/ranges.h"
 #include "state/session.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* What a transaction with ranges counts beside its keys: its scans may pass many deleted ones. */
@@ -213,6 +214,7 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
         deletes = deletes || op.type == COMMAND_OP_DELETE || op.type == COMMAND_OP_DELETE_RANGE;
     }
     ret_result->present = 0;
+    assert(!store->taken); /* The checks have changed nothing */
     if (deletes) {
         ret_result->counts = calloc(command.n_ops, sizeof(*ret_result->counts));
         ret_result->n_counts = command.n_ops;
@@ -239,6 +241,7 @@ int txn_apply(struct store *store, struct command_view command, struct state_res
 {
     struct ranges ranges = {0};
     const int error = check_and_change(store, &ranges, command, ret_result);
+    assert(ret_result->status == 0 || !store->taken); /* A refusal changes nothing */
     if (ranges.n > 0) {
         ranges_close(&ranges);
     }

@@ -3,6 +3,7 @@
 
 #include "replica/replica_private.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,6 +93,7 @@ static void wanted_serve(struct replica *replica)
 
 void confirm_take(struct replica *replica, struct replica_operation *operation)
 {
+    assert(operation->type == REPLICA_WRITE && operation->everywhere);
     operation->everywhere = false;
     operation->wait_until_ms =
         replica_now_ms(replica) + CONFIRM_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;

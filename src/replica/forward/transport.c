@@ -46,6 +46,8 @@ unsigned char *forward_batch_add(struct forward_batch *batch, uint64_t number, s
 
 bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft_id to)
 {
+    assert(batch->kind != FORWARD_NONE &&
+           batch->n > 0); /* Or the peer takes it for a message of Raft */
     struct raft_entry entries[FORWARD_FRAMES_MAX];
     for (size_t i = 0; i < batch->n; i++) {
         entries[i] = (struct raft_entry){

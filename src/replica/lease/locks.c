@@ -6,6 +6,7 @@
 
 #include "command/codec.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -100,6 +101,7 @@ static void queue_insert(struct locks *locks, struct lock_queue *queue,
 
 static struct replica_operation *queue_pop(struct locks *locks, struct lock_queue *queue)
 {
+    assert(queue->first != NULL && locks->n > 0);
     struct replica_operation *operation = queue->first;
     queue->first = operation_next(operation);
     locks->n--;
@@ -143,6 +145,7 @@ static struct lock_queue **queue_try(struct replica *replica, struct lock_queue 
 
 bool locks_take(struct replica *replica, struct replica_operation *operation)
 {
+    assert(operation->type == REPLICA_WRITE && operation->wait_ms > 0);
     struct locks *locks = &replica->locks;
     const uint64_t now = replica_now_ms(replica);
     const uint64_t arrival = (WAITED_MS_MAX + now) * ARRIVALS_PER_MS;
@@ -163,6 +166,7 @@ bool locks_take(struct replica *replica, struct replica_operation *operation)
 
 bool locks_result(struct replica *replica, struct replica_operation *operation, int status)
 {
+    assert(operation->type == REPLICA_WRITE && operation->wait_ms > 0);
     struct locks *locks = &replica->locks;
     size_t at;
     struct command_op op = lock_of(operation, &at);

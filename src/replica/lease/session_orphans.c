@@ -5,6 +5,7 @@
 
 #include "state/session.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -58,6 +59,7 @@ static void key_read(struct tiers_read *read, int status, const struct tiers_rec
     struct replica *replica = read->owner;
     const struct orphan *orphan = (const struct orphan *)read;
     struct tiers_meta meta;
+    assert(replica->orphans.work->n_reading > 0);
     replica->orphans.work->n_reading--;
     if (status != 0) {
         return;
@@ -89,6 +91,7 @@ static int orphan_add(void *context, const struct tiers_row *row)
 
 static void batch_read(struct replica *replica, struct session_orphans_work *work)
 {
+    assert(work->n_reading == 0 && work->n <= BATCH_KEYS_MAX + 1);
     size_t i = 0;
     for (work->bytes = 0; i < work->n && i < BATCH_KEYS_MAX && work->bytes < BATCH_BYTES_MAX; i++) {
         struct orphan *orphan = &work->batch[i];
