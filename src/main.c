@@ -23,7 +23,6 @@
 #include "node/datadir.h"
 #include "node/dns_service.h"
 #include "node/joining.h"
-#include "node/listen.h"
 #include "node/protection.h"
 #include "node/restore.h"
 #include "node/tracing.h"

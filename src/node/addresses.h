@@ -1,4 +1,4 @@
-/* Where a node listens, and which addresses it tells others. */
+/* Where a node listens, and which addresses it tells others. Main thread. */
 #ifndef TIERKV_NODE_ADDRESSES_H
 #define TIERKV_NODE_ADDRESSES_H
 
@@ -6,6 +6,7 @@
 #include "base/listeners.h"
 
 #include <stddef.h>
+#include <stdint.h>
 
 struct addresses_port {
     char listen[300];          /* With the port that was chosen if it was 0. Empty: not wanted */
@@ -25,5 +26,21 @@ const char *addresses_open(struct addresses *addresses, const struct config *con
                            char *error_text, size_t error_text_size);
 /* Gives up the reservations. The texts stay. */
 void addresses_release(struct addresses *addresses);
+
+/* Checks that the process can listen on every address of HOST:PORT, and that nobody else does.
+ * Listeners with SO_REUSEPORT would not notice that.
+ *
+ * If the port is 0, it chooses one that is free at all addresses. So the node can tell others its
+ * address before it listens. The sockets in *ret_reserved keep the port for listeners with
+ * SO_REUSEPORT or SO_REUSEADDR. They never listen themselves. The port stays reserved until
+ * *ret_reserved is closed. With a given port *ret_reserved is empty.
+ *
+ * ret_address gets the address with the port. Returns 0, or -1 with one sentence.
+ */
+int listen_reserve(const char *listen, char *ret_address, size_t address_size,
+                   struct listeners *ret_reserved, char *error_text, size_t error_text_size);
+
+/* Raises the limit of open descriptors as far as this user may, and returns it. */
+uint64_t descriptors_raise(void);
 
 #endif

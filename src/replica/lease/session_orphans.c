@@ -1,4 +1,5 @@
-/* See session_orphans.h. A pass goes through all orphans, batch by batch. If it has met any, another one follows. */
+/* See session_orphans.h. A pass goes through all orphans, batch by batch. If it has met any, another
+ * one follows. */
 #include "replica/lease/session_orphans.h"
 
 #include "replica/replica_private.h"

@@ -7,7 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct command_member;
 struct replica;
+struct replica_join;
 struct replica_operation;
 
 #define CHANGES_MAX 16
@@ -86,5 +88,30 @@ bool change_promotion_stalls(const struct replica *replica);
 /* Makes the core end the current catching up at its next timeout. Changes that wait for it go on
  * once all others have had their turn. */
 void change_promotion_give_up(struct replica *replica);
+
+/* ---- The next step of each kind of change, which change.c calls ---- */
+
+/* join.c: joins change->operation->change->join. */
+int join_step(struct replica *replica, struct change *change);
+/* Gives the member `name` a vote. */
+int promotion_step(struct replica *replica, struct change *change, const char *name);
+/* Whether all members know observers. Otherwise explains who does not. */
+bool observers_known(const struct replica *replica, struct change *change);
+bool join_row_equals(const struct replica *replica, const struct command_member *row,
+                     const struct replica_join *join);
+
+/* removal.c: removes the member `name`. */
+int removal_step(struct replica *replica, struct change *change, const char *name);
+/* Removes its server only; the row stays. Never returns 0: the step is done when the server is
+ * gone. */
+int removal_server_step(struct replica *replica, struct change *change,
+                        const struct raft_server *server, const char *name);
+/* Makes the member `name` an observer. */
+int demotion_step(struct replica *replica, struct change *change, const char *name);
+
+/* handover.c: hands leadership to the voter `name`, or to any voter if it is empty. */
+int handover_step(struct replica *replica, struct change *change, const char *name);
+/* Hands leadership to a voter that can take writes, and returns its id. 0: there is none now. */
+raft_id handover_to_healthy(struct replica *replica);
 
 #endif

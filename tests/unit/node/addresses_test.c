@@ -1,7 +1,7 @@
 #include "lib/several_addresses.h"
 
 #include "base/address.h"
-#include "node/listen.h"
+#include "node/addresses.h"
 
 #include <stdio.h>
 #include <sys/resource.h>
