@@ -74,7 +74,8 @@ static int restore_mark_read(const char *data_dir, struct restore_mark *ret_mark
         return 0;
     }
     if (in == NULL) {
-        return file_explain("read", path, error_text, error_text_size);
+        file_explain("read", path, error_text, error_text_size);
+        return -1;
     }
     const struct restore_mark mark = mark_parse(in);
     int result = -1;
@@ -134,8 +135,6 @@ __attribute__((format(printf, 2, 3))) static int fail(const struct restore *rest
     va_end(arguments);
     return -1;
 }
-
-/* ---- DIR/restore ---- */
 
 static int mark_write(const struct restore *restore, enum restore_phase phase)
 {
