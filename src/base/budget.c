@@ -60,17 +60,23 @@ size_t budget_wanted(const struct budget *budget)
     return atomic_load_explicit(&budget->wanted, memory_order_relaxed);
 }
 
-static bool take_leaving(struct budget *budget, size_t bytes, size_t left)
+bool budget_take_below(struct budget *budget, size_t bytes, size_t used_max)
 {
     size_t used = budget_used(budget);
 
     do {
-        if (bytes > budget->bytes_max || used + bytes + left > budget->bytes_max) {
+        if (used > used_max) {
             return false;
         }
     } while (!atomic_compare_exchange_weak_explicit(&budget->used, &used, used + bytes,
                                                     memory_order_relaxed, memory_order_relaxed));
     return true;
+}
+
+static bool take_leaving(struct budget *budget, size_t bytes, size_t left)
+{
+    return bytes <= budget->bytes_max && left <= budget->bytes_max - bytes &&
+           budget_take_below(budget, bytes, budget->bytes_max - bytes - left);
 }
 
 bool budget_take(struct budget *budget, size_t bytes)
@@ -153,6 +159,25 @@ static void first_publish(struct budget *budget)
                           memory_order_relaxed);
 }
 
+static void queue_join(struct account *account, size_t wanted)
+{
+    struct budget *budget = account->budget;
+
+    pthread_mutex_lock(&budget->mutex);
+    account->wanted = wanted;
+    account->ticket = account->ticket != 0 ? account->ticket : ++budget->tickets;
+    account->older = budget->newest;
+    account->newer = NULL;
+    while (account->older != NULL && account->older->ticket > account->ticket) {
+        account->newer = account->older;
+        account->older = account->older->older;
+    }
+    *(account->older != NULL ? &account->older->newer : &budget->oldest) = account;
+    *(account->newer != NULL ? &account->newer->older : &budget->newest) = account;
+    first_publish(budget);
+    pthread_mutex_unlock(&budget->mutex);
+}
+
 /* The caller has the mutex. */
 static void queue_leave(struct account *account)
 {
@@ -193,21 +218,17 @@ bool account_wait(struct account *account)
     }
     /* Half of the budget comes free sooner than all of it, and is often enough. */
     const size_t limit = lacked < most / 2 ? most / 2 : most;
-    pthread_mutex_lock(&budget->mutex);
-    account->wanted = (lacked < limit / GROWTH ? GROWTH * lacked : limit) - account->counted;
     account->least = lacked + lacked / 8;
-    account->ticket = account->ticket != 0 ? account->ticket : ++budget->tickets;
-    account->older = budget->newest;
-    account->newer = NULL;
-    while (account->older != NULL && account->older->ticket > account->ticket) {
-        account->newer = account->older;
-        account->older = account->older->older;
-    }
-    *(account->older != NULL ? &account->older->newer : &budget->oldest) = account;
-    *(account->newer != NULL ? &account->newer->older : &budget->newest) = account;
-    first_publish(budget);
-    pthread_mutex_unlock(&budget->mutex);
+    queue_join(account, (lacked < limit / GROWTH ? GROWTH * lacked : limit) - account->counted);
     return true;
+}
+
+void account_wait_for(struct account *account, size_t bytes)
+{
+    assert(account->wanted == 0 && bytes > 0 && bytes <= budget_request_max(account->budget));
+    account->least = bytes;
+    account->ticket = 0;
+    queue_join(account, bytes);
 }
 
 bool account_has_turn(struct account *account, bool is_modest)

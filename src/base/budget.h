@@ -20,6 +20,8 @@ void budget_free(struct budget *budget);
 
 /* False: there is no room, and nothing was counted. */
 bool budget_take(struct budget *budget, size_t bytes);
+/* Passes the queue and the limit, as long as no more than `used_max` is counted yet. */
+bool budget_take_below(struct budget *budget, size_t bytes, size_t used_max);
 /* Counts memory that cannot be refused, even beyond the limit. Others then wait longer. */
 void budget_force(struct budget *budget, size_t bytes);
 void budget_give(struct budget *budget, size_t bytes);
@@ -66,6 +68,8 @@ void account_pass(struct account *account, size_t bytes);
 /* After a refusal, and after the request has freed what it can: joins the queue for several times the
  * size that it lacked. False: that size exceeds budget_request_max(), so waiting cannot help. */
 bool account_wait(struct account *account);
+/* The same for an owner that knows its size, at most budget_request_max(). It joins at the end. */
+void account_wait_for(struct account *account, size_t bytes);
 /* Whether its turn has come, and the memory is reserved. Nobody is woken: ask again soon.
  * `is_modest`: it has waited for a while, and takes little more than it lacked if that is all there is. */
 bool account_has_turn(struct account *account, bool is_modest);

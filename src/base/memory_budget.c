@@ -19,7 +19,7 @@ struct share {
     uint64_t least, most;
 };
 
-static const struct share buffers_share = {250, 16 * MIB, 256 * MIB};
+static const struct share buffers_share = {300, 16 * MIB, 256 * MIB};
 static const struct share operations_share = {100, 8 * MIB, 64 * MIB};
 static const struct share log_cache_share = {40, 2 * MIB, 16 * MIB};
 static const struct share hot_share = {1000, 8 * MIB, UINT64_MAX};

@@ -28,6 +28,8 @@
     X(METRIC_REFUSED_BUSY, "tierkv_http_refused_total{reason=\"busy\"}", "Requests refused")       \
     X(METRIC_REFUSED_CONNECTIONS, "tierkv_http_refused_total{reason=\"connections\"}",             \
       "Requests refused")                                                                          \
+    X(METRIC_MEMORY_WAITS, "tierkv_buffers_waits_total",                                           \
+      "Bodies, responses and watch events that waited for memory")                                 \
     X(METRIC_GRPC_OK, "tierkv_grpc_calls_total{result=\"ok\"}", "Calls of gRPC that ended")        \
     X(METRIC_GRPC_REFUSED, "tierkv_grpc_calls_total{result=\"refused\"}",                          \
       "Calls of gRPC that ended")                                                                  \

@@ -5,16 +5,22 @@
  * history, once for all subscribers of the same keys at the same revision. Meanwhile nothing is kept for
  * them.
  *
- * Failure: without a history, or if it begins later, the page comes without earlier versions. */
+ * A question first waits for room in the memory budget, for the answer and its text. If the answer would be larger,
+ * the history tells only its size, and is asked again with more room.
+ *
+ * Failure: without a history, or if it begins later, the page comes without earlier versions. A revision that can
+ * never have room counts as compacted: clients then list the keys again, and go on after it. */
 #include "front/watching_private.h"
 
+#include "base/log.h"
 #include "base/metrics.h"
 #include "common/key.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Of an answer of the history */
+/* An answer of the history ends at a 256th of the budget, within these limits. */
+#define READ_BYTES_MIN (64u << 10)
 #define READ_BYTES_MAX (1u << 20)
 /* Questions for earlier versions at one time. The others wait. */
 #define FORMERS_SENT_MAX 4
@@ -72,25 +78,137 @@ static void told_free(struct told *told)
     free(told->events);
 }
 
+/* ---- Questions ---- */
+
+/* Part of a larger struct. */
+struct asking {
+    struct question question; /* First */
+    struct room room;
+    struct watching *watching;
+    struct replica_operation *operation; /* To be sent; NULL: it was */
+    /* Called once. `changes` may be NULL unless the status is 0 or HUB_COMPACTED. Frees the larger struct. */
+    void (*done)(struct asking *asking, int status, const struct history_changes *changes);
+    /* Whether somebody still wants the answer. */
+    bool (*is_wanted)(struct asking *asking);
+};
+
+/* NULL: out of memory. */
+static struct replica_operation *operation_new(const struct watching *watching,
+                                               const struct range_keys *keys, uint64_t after,
+                                               bool with_previous)
+{
+    const size_t share = budget_max(watching->loop->server->budget) / 256;
+    const size_t bytes = share < READ_BYTES_MIN   ? READ_BYTES_MIN
+                         : share > READ_BYTES_MAX ? READ_BYTES_MAX
+                                                  : share;
+    struct replica_operation *operation =
+        replica_changes_new(keys->from, keys->from_len, keys->to, keys->to_len, after, bytes);
+
+    if (operation != NULL) {
+        operation->changes->with_previous = with_previous;
+        operation->changes->held_bytes_max = (with_previous ? 3 : 2) * bytes;
+    }
+    return operation;
+}
+
+/* For an answer of this size, its events and its text in base64. */
+static size_t room_for(size_t held_bytes)
+{
+    return 2 * held_bytes + held_bytes / 2;
+}
+
+static void asking_end(struct asking *asking, int status, const struct history_changes *changes)
+{
+    struct watching *watching = asking->watching;
+    const size_t bytes = asking->room.is_granted ? asking->room.bytes : 0;
+
+    room_force(watching->loop->server, bytes); /* It outlasts the struct */
+    room_leave(&asking->room);
+    replica_operation_free(asking->operation);
+    asking->operation = NULL;
+    watching->has_text_room = status == 0;
+    asking->done(asking, status, changes);
+    watching->has_text_room = false;
+    room_give(watching->loop->server, bytes);
+}
+
+static void room_found(struct room *room, bool is_granted)
+{
+    struct asking *asking = H2O_STRUCT_FROM_MEMBER(struct asking, room, room);
+    const int status = is_granted && asking->is_wanted(asking)
+                           ? watching_ask(asking->watching, asking->operation, &asking->question)
+                           : REPLICA_BUSY;
+
+    if (status == 0) {
+        asking->operation = NULL;
+    } else {
+        asking_end(asking, status, NULL);
+    }
+}
+
+static void asking_send(struct asking *asking)
+{
+    asking->room.is_patient = true;
+    if (asking->operation == NULL) {
+        asking_end(asking, REPLICA_NO_MEMORY, NULL);
+    } else if (asking->watching->is_closed) {
+        asking_end(asking, REPLICA_SHUTDOWN, NULL);
+    } else if (room_ask(&asking->room, asking->watching->loop,
+                        room_for(asking->operation->changes->held_bytes_max), room_found)) {
+        room_found(&asking->room, true);
+    }
+}
+
+static void asking_answered(struct watching *watching, struct question *question,
+                            const struct replica_operation *operation)
+{
+    struct asking *asking = (struct asking *)question;
+    const struct history_changes *changes = operation->changes;
+    const struct range_keys keys = {.from = changes->from,
+                                    .from_len = changes->from_len,
+                                    .to = changes->to,
+                                    .to_len = changes->to_len};
+
+    if (operation->status != 0 || changes->lacked_bytes == 0) {
+        asking_end(asking, operation->status, changes);
+    } else if (room_for(changes->lacked_bytes) > room_bytes_max(watching->loop->server)) {
+        log_warning("a watch was canceled: a revision is too large for buffers_bytes_max",
+                    LOG_U64("revision", changes->upto),
+                    LOG_U64("needed_bytes", room_for(changes->lacked_bytes)));
+        asking_end(asking, HUB_COMPACTED, changes);
+    } else {
+        room_leave(&asking->room);
+        asking->operation = operation_new(watching, &keys, changes->after, changes->with_previous);
+        if (asking->operation != NULL) {
+            asking->operation->changes->held_bytes_max = changes->lacked_bytes;
+        }
+        asking_send(asking);
+    }
+}
+
 /* ---- Reading for the hub ---- */
 
 struct reading_question {
-    struct question question; /* First */
+    struct asking asking; /* First */
     struct hub_reading *reading;
 };
 
-static void reading_answered(struct watching *watching, struct question *question,
-                             const struct replica_operation *operation)
+static bool reading_is_wanted(struct asking *asking)
 {
-    struct hub_reading *reading = ((struct reading_question *)question)->reading;
-    const struct history_changes *changes = operation->changes;
+    return ((struct reading_question *)asking)->reading->watcher != NULL;
+}
+
+static void reading_done(struct asking *asking, int status, const struct history_changes *changes)
+{
+    struct hub_reading *reading = ((struct reading_question *)asking)->reading;
+    struct watching *watching = asking->watching;
     struct told told;
 
-    free(question);
-    if (operation->status == REPLICA_NO_HISTORY) {
+    free(asking);
+    if (status == REPLICA_NO_HISTORY) {
         hub_read_failed(reading, HUB_COMPACTED, 0);
-    } else if (operation->status != 0) {
-        hub_read_failed(reading, operation->status, 0);
+    } else if (status != 0) {
+        hub_read_failed(reading, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
     } else if (changes->oldest > reading->after + 1) {
         hub_read_failed(reading, HUB_COMPACTED, changes->oldest);
     } else if (!told_make(&told, changes, UINT64_MAX)) {
@@ -106,38 +224,35 @@ static void reading_answered(struct watching *watching, struct question *questio
 
 void history_read(struct watching *watching, struct hub_reading *reading)
 {
-    const struct range_keys *keys = reading->keys;
+    const bool with_previous = ((struct subscriber *)reading->watcher)->wants_previous;
     struct reading_question *question = malloc(sizeof(*question));
-    struct replica_operation *operation = replica_changes_new(
-        keys->from, keys->from_len, keys->to, keys->to_len, reading->after, READ_BYTES_MAX);
 
     metrics_add(METRIC_WATCH_HISTORY_READS, 1);
-    if (question != NULL && operation != NULL) {
-        operation->changes->with_previous = ((struct subscriber *)reading->watcher)->wants_previous;
-        *question = (struct reading_question){{reading_answered}, reading};
-        int status = watching_ask(watching, operation, &question->question);
-        if (status != 0) {
-            free(question);
-            replica_operation_free(operation);
-            hub_read_failed(reading, status, 0);
-        }
+    if (question == NULL) {
+        hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
         return;
     }
-    free(question);
-    replica_operation_free(operation);
-    hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
+    *question = (struct reading_question){
+        .asking = {.question = {asking_answered},
+                   .watching = watching,
+                   .operation =
+                       operation_new(watching, reading->keys, reading->after, with_previous),
+                   .done = reading_done,
+                   .is_wanted = reading_is_wanted},
+        .reading = reading};
+    asking_send(&question->asking);
 }
 
 /* ---- Earlier versions ---- */
 
 /* A question for the changes of a page, with the versions before them. */
 struct former {
-    struct question question; /* First */
-    h2o_linklist_t link;      /* Of all, the oldest first */
+    struct asking asking; /* First */
+    h2o_linklist_t link;  /* Of all, the oldest first */
     const struct subject *subject;
     uint64_t after, upto;
-    struct replica_operation *operation; /* To be sent; NULL: it was */
-    h2o_linklist_t waiting;              /* Subscribers */
+    bool is_sent;
+    h2o_linklist_t waiting; /* Subscribers */
 };
 
 static struct former *former_at(h2o_linklist_t *link)
@@ -148,7 +263,7 @@ static struct former *former_at(h2o_linklist_t *link)
 static void former_free(struct former *former)
 {
     h2o_linklist_unlink(&former->link);
-    replica_operation_free(former->operation);
+    replica_operation_free(former->asking.operation);
     free(former);
 }
 
@@ -164,7 +279,7 @@ static struct subscriber *waiting_next(struct former *former)
 }
 
 /* What is done with one subscriber may remove others, also from this list. */
-static void former_fail(struct former *former, int status)
+static void former_fail(struct former *former, int status, uint64_t oldest)
 {
     struct subscriber *subscriber;
 
@@ -172,8 +287,10 @@ static void former_fail(struct former *former, int status)
         if (status == 0 || status == REPLICA_NO_HISTORY) {
             subscriber->plain = true;
             subscriber_ready(subscriber);
+        } else if (status == REPLICA_BUSY) { /* It asks again */
+            subscriber_ready(subscriber);
         } else {
-            subscriber->type->failed(subscriber, status, 0);
+            subscriber->type->failed(subscriber, status, oldest);
         }
     }
 }
@@ -185,29 +302,32 @@ static void former_deliver(struct watching *watching, struct former *former,
     struct told told;
 
     if (!told_make(&told, changes, former->upto)) {
-        former_fail(former, REPLICA_NO_MEMORY);
+        former_fail(former, REPLICA_NO_MEMORY, 0);
         return;
     }
     while (told.page.n > 0 && (subscriber = waiting_next(former)) != NULL) {
         watcher_restart(watching->hub, &subscriber->watcher, told.page.revision);
         watcher_pause(&subscriber->watcher);
-        metrics_add(METRIC_WATCH_EVENTS, told.page.n);
-        subscriber->type->deliver(subscriber, &told.page, told.previous);
+        subscriber_deliver(subscriber, &told.page, told.previous);
     }
-    former_fail(former, 0); /* None is left, unless the history lacks the page */
+    former_fail(former, 0, 0); /* None is left, unless the history lacks the page */
     told_free(&told);
 } /* NOLINT(clang-analyzer-unix.Malloc): told_free() has freed the events */
 
-static void former_answered(struct watching *watching, struct question *question,
-                            const struct replica_operation *operation)
+static bool former_is_wanted(struct asking *asking)
 {
-    struct former *former = (struct former *)question;
+    return !h2o_linklist_is_empty(&((struct former *)asking)->waiting);
+}
 
-    watching->n_formers_sent--;
-    if (operation->status != 0 || operation->changes->oldest > former->after + 1) {
-        former_fail(former, operation->status);
+static void former_done(struct asking *asking, int status, const struct history_changes *changes)
+{
+    struct former *former = (struct former *)asking;
+
+    asking->watching->n_formers_sent--;
+    if (status != 0 || changes->oldest > former->after + 1) {
+        former_fail(former, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
     } else {
-        former_deliver(watching, former, operation->changes);
+        former_deliver(asking->watching, former, changes);
     }
     former_free(former);
 }
@@ -219,16 +339,10 @@ void formers_send(struct watching *watching)
     for (; link != &watching->formers && watching->n_formers_sent < FORMERS_SENT_MAX; link = next) {
         struct former *former = former_at(link);
         next = link->next;
-        if (former->operation == NULL) {
-            continue;
-        }
-        if (h2o_linklist_is_empty(&former->waiting)) {
-            former_free(former);
-        } else if (watching_ask(watching, former->operation, &former->question) == 0) {
+        if (!former->is_sent) {
+            former->is_sent = true;
             watching->n_formers_sent++;
-            former->operation = NULL;
-        } else {
-            return; /* The replica is busy: in the next turn */
+            asking_send(&former->asking);
         }
     }
 }
@@ -252,19 +366,19 @@ static struct former *former_new(struct watching *watching, const struct watcher
     }
     size_t end_len = range_key_end(last->key, last->key_len, TIERS_KEY_BYTES_MAX, end);
     uint64_t after = page->events[0].revision - 1;
-    struct replica_operation *operation =
-        replica_changes_new(first->key, first->key_len, end, end_len, after, READ_BYTES_MAX);
-    if (former == NULL || operation == NULL) {
-        free(former);
-        replica_operation_free(operation);
+    const struct range_keys keys = {
+        .from = first->key, .from_len = first->key_len, .to = end, .to_len = end_len};
+    if (former == NULL) {
         return NULL;
     }
-    operation->changes->with_previous = true;
-    *former = (struct former){.question = {former_answered},
+    *former = (struct former){.asking = {.question = {asking_answered},
+                                         .watching = watching,
+                                         .operation = operation_new(watching, &keys, after, true),
+                                         .done = former_done,
+                                         .is_wanted = former_is_wanted},
                               .subject = watcher->subject,
                               .after = after,
-                              .upto = page->revision,
-                              .operation = operation};
+                              .upto = page->revision};
     h2o_linklist_init_anchor(&former->waiting);
     h2o_linklist_insert(&watching->formers, &former->link);
     return former;

@@ -34,6 +34,8 @@
 #define ACCEPTS_MAX 16
 /* The longest sleep of a round. Timeouts are late by at most this time. */
 #define ROUND_MS_MAX 50
+/* The same while something waits for memory. */
+#define ROOMS_MS 2
 /* After draining, connections get this time to send what is written and to close. */
 #define CLOSE_MS_MAX 1000
 /* At a shutdown idle connections stay open for this time, so that clients see the announcement
@@ -95,6 +97,7 @@ static void connection_closed(void *pointer)
         connection->next->link = connection->link;
     }
     linger_begin(connection);
+    room_leave(&connection->intake.body);
     atomic_fetch_sub_explicit(&connection->loop->server->connections, 1, memory_order_relaxed);
     caller_forget(connection);
     repeated_field_forget(connection);
@@ -299,8 +302,13 @@ h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb cal
 
 static void round_of(struct loop *loop)
 {
-    h2o_evloop_run(loop->context.loop,
-                   watching_is_due(loop) || grpc_is_due(loop) ? 0 : ROUND_MS_MAX);
+    h2o_evloop_run(loop->context.loop, watching_is_due(loop) || grpc_is_due(loop) ? 0
+                                       : rooms_wait(loop)                         ? ROOMS_MS
+                                                                                  : ROUND_MS_MAX);
+    if (rooms_wait(loop)) {
+        buffers_recount(loop);
+        rooms_turn(loop);
+    }
     watching_turn(loop);
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
@@ -364,6 +372,7 @@ static void connections_drain(struct loop *loop)
             grpc_stop_go_on(loop);
         }
     }
+    rooms_end(loop);
     request_end_all(loop);
     grpc_stop_end(loop);
     h2o_evloop_run(loop->context.loop, 0); /* libh2o writes HTTP/2 answers at the end of a turn */
@@ -372,11 +381,13 @@ static void connections_drain(struct loop *loop)
     until = clock_now_ms() + CLOSE_MS_MAX;
     while (loop->connections != NULL && clock_now_ms() < until) {
         round_of(loop);
+        rooms_end(loop);
         request_end_all(loop);
     }
     while (loop->connections != NULL) {
         shut_down_all(loop, SHUT_RDWR);
         round_of(loop);
+        rooms_end(loop);
         request_end_all(loop);
     }
 }
@@ -415,6 +426,7 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
 
     memset(loop, 0, sizeof(*loop));
     loop->server = server;
+    rooms_open(loop);
     h2o_context_init(&loop->context, h2o_evloop_create(), &server->config);
     loop->accept = (h2o_accept_ctx_t){.ctx = &loop->context, .hosts = server->config.hosts};
     listeners_add(loop, listeners);

@@ -14,6 +14,7 @@
 #include "base/source.h"
 #include "http/h2o/answer_fields.h"
 #include "http/h2o/guard.h"
+#include "http/intake.h"
 #include "http/server.h"
 #include "replica/replica.h"
 #include "tiers/tiers.h"
@@ -33,6 +34,11 @@ struct http_server {
     uint16_t port, etcd_port; /* etcd_port 0: there is none */
     uint64_t started_ms;
     struct budget *budget; /* Of buffers_bytes_max */
+    struct rooms_shared rooms;
+    struct {                         /* For buffers.c */
+        _Atomic size_t held_bytes;   /* By the connections of all loops */
+        _Atomic uint64_t refused_ms; /* When an answer last found no room */
+    } buffers;
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: watching.h */
     pthread_mutex_t watching_mutex;
@@ -44,6 +50,11 @@ struct http_server {
     } handshakes;
     size_t n_loops;
     struct loop *loops;
+};
+
+/* The kernel's counters of a connection at some time. */
+struct connection_mark {
+    uint64_t ms, received, taken;
 };
 
 struct connection {
@@ -60,26 +71,27 @@ struct connection {
     struct remembered_caller *remembered; /* For caller.c */
     struct repeated_field *repeated_field;
     struct guard guard;
+    struct intake intake;
     struct answer_fields answer_fields;
     bool unknown;                /* Its first bytes have yet to say whether it is gRPC's */
     struct grpc_session *grpc;   /* NULL: libh2o's */
     struct websocket *websocket; /* NULL: it has not become one */
     int lingering_fd; /* For linger.c: a copy of the descriptor, which outlives this one; or -1 */
     /* For watching.c */
-    bool quiet;        /* The HTTP/1 request waits for changes */
-    size_t part_bytes; /* Of its stream, on the way */
+    bool quiet; /* The HTTP/1 request waits for changes */
     size_t
         pinned_bytes; /* Of the blobs that its responses keep. Blobs count in the budget themselves */
+    /* For room.c: what its bodies were granted, and how many wait */
+    size_t granted_bytes, n_bodies_waiting;
     /* The rest is for buffers.c, as of its last check. */
-    size_t held_bytes;
-    bool receiving, answering; /* Of at least one request */
-    bool waiting;              /* For an HTTP/1 request */
-    bool cut;                  /* It closes as soon as libh2o notices */
-    uint64_t busy_ms;          /* Since when every check found it receiving or answering; or 0 */
-    uint64_t marked_ms;        /* When the kernel's counters had these values */
-    uint64_t received_mark, taken_mark;
-    bool can_mark;       /* The kernel has such counters */
-    uint64_t waiting_ms; /* Since when it waits, and what had been sent then */
+    size_t held_bytes, answer_bytes; /* For its requests; for their answers, without blobs */
+    bool receiving, answering;       /* Of at least one request */
+    bool waiting;                    /* For an HTTP/1 request */
+    bool cut;                        /* It closes as soon as libh2o notices */
+    uint64_t busy_ms; /* Since when every check found it receiving or answering; or 0 */
+    struct connection_mark stall_mark, pace_mark;
+    bool sends_slowly, reads_slowly; /* In the last second or so */
+    uint64_t waiting_ms;             /* Since when it waits, and what had been sent then */
     size_t written_mark;
 };
 
@@ -118,11 +130,15 @@ struct loop {
     struct {                                                  /* For buffers.c */
         uint64_t check_ms;                                    /* When the next check is due */
         uint64_t looked_ms;                                   /* Time of the last check */
-        uint64_t held_bytes; /* By all connections, at the last check */
-        uint64_t made_bytes; /* Large answers since the last check */
-        bool refused;        /* An answer found no room since the last check */
+        size_t standing_bytes, answer_bytes; /* What it has counted in the budget */
+        size_t held_bytes;                   /* Its part of the server's */
+        size_t spare_bytes;                  /* Of answer_bytes: for the next answers */
+        size_t made_bytes;                   /* Answers and messages since the last check */
+        _Atomic size_t largest_bytes; /* Any thread: the most that one of its connections holds */
+        uint64_t pressed_ms;          /* Since when requests wait for memory; or 0 */
         uint64_t warned_ms;
     } buffers;
+    struct rooms rooms;
     struct {                          /* For handshake.c */
         struct tls_socket_room *room; /* NULL: clients have no TLS */
         size_t n_waiting;             /* For their turn */

@@ -14,7 +14,7 @@ struct page_text *page_text_retain(const struct page_text *text)
 void page_text_release(struct page_text *text)
 {
     if (text != NULL && --text->references == 0) {
-        free(text->bytes);
+        blob_release(text->blob);
         free(text);
     }
 }
@@ -40,15 +40,44 @@ struct page_text *page_text_find(const struct watch_page *page, const void *form
     return text != NULL ? page_text_retain(text) : NULL;
 }
 
-struct page_text *page_text_new(struct watch_page *page, const void *form, struct text *text)
+size_t page_text_bytes(const struct watch_page *page, const struct watch_event *previous)
 {
-    struct page_text *made = text->failed ? NULL : malloc(sizeof(*made));
+    enum { EVENT_BYTES = 120 }; /* Names and numbers */
+    size_t bytes = 0;
 
-    if (made == NULL) {
+    for (size_t i = 0; i < page->n; i++) {
+        bytes += EVENT_BYTES + page->events[i].key_len + page->events[i].value_len;
+        if (previous != NULL) {
+            bytes += EVENT_BYTES + previous[i].key_len + previous[i].value_len;
+        }
+    }
+    return bytes + bytes / 3;
+}
+
+struct page_text *page_text_new(struct budget *budget, struct watch_page *page, const void *form,
+                                struct text *text)
+{
+    struct account account = {.budget = budget, .forces = true};
+    struct page_text *made = malloc(sizeof(*made));
+    struct blob *blob = made != NULL ? blob_new(&account) : NULL;
+    const bool is_whole = blob != NULL && blob_add(blob, text);
+
+    if (is_whole) {
+        blob_complete(blob);
+    } else {
         free(text->bytes);
+        blob_release(blob);
+        free(made);
+    }
+    account_settle(&account);
+    if (!is_whole) {
         return NULL;
     }
-    *made = (struct page_text){.references = 1, .n = text->n, .bytes = text->bytes, .form = form};
+    *made = (struct page_text){.references = 1,
+                               .n = blob->bytes,
+                               .bytes = blob->n_parts > 0 ? blob->parts[0].bytes : NULL,
+                               .blob = blob,
+                               .form = form};
     if (page != NULL) {
         made->references++;
         made->next = page->made;

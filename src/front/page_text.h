@@ -3,13 +3,14 @@
 #ifndef TIERKV_FRONT_PAGE_TEXT_H
 #define TIERKV_FRONT_PAGE_TEXT_H
 
-#include "base/text.h"
+#include "base/blob.h"
 #include "watch/hub.h"
 
 struct page_text {
     unsigned references;
     size_t n;
     char *bytes;
+    struct blob *blob; /* It owns the bytes, and counts them in the budget */
 
     const void *form;
     struct page_text *next; /* Another form of the same page */
@@ -18,9 +19,12 @@ struct page_text {
 /* The text that the page has in this form, with a reference for the caller. A form is known by its address.
  * NULL: there is none yet. */
 struct page_text *page_text_find(const struct watch_page *page, const void *form);
+/* About the size of a page's text in any form. `previous`: see struct subscriber_type. */
+size_t page_text_bytes(const struct watch_page *page, const struct watch_event *previous);
 /* Makes one, and takes over the bytes. The page keeps it, too, unless it is NULL. The caller has a reference.
- * NULL: out of memory. */
-struct page_text *page_text_new(struct watch_page *page, const void *form, struct text *text);
+ * It counts even beyond the budget's limit: subscriber.c has seen to the room. NULL: out of memory. */
+struct page_text *page_text_new(struct budget *budget, struct watch_page *page, const void *form,
+                                struct text *text);
 struct page_text *page_text_retain(const struct page_text *text);
 void page_text_release(struct page_text *text);
 

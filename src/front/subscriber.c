@@ -3,7 +3,9 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "front/page_text.h"
 #include "front/watching_private.h"
+#include "http/buffers.h"
 
 #include <stdlib.h>
 
@@ -41,6 +43,52 @@ int subscriber_check(struct subscriber *subscriber)
                                         : SUBSCRIBER_DENIED;
 }
 
+static void room_found(struct room *room, bool is_granted)
+{
+    struct subscriber *subscriber = H2O_STRUCT_FROM_MEMBER(struct subscriber, room, room);
+
+    if (is_granted) { /* Until the next check. The page may have to wait for the history, and holds nothing then */
+        buffers_count(subscriber->loop, room->bytes);
+        room_leave(room);
+        subscriber->has_room = true;
+        subscriber_ready(subscriber);
+    }
+}
+
+/* False: the page comes again when its text has room. */
+static bool text_admit(struct subscriber *subscriber, const struct watch_page *page,
+                       const struct watch_event *previous)
+{
+    struct watching *watching = subscriber->loop->watching;
+    const bool has_room = subscriber->has_room || watching->has_text_room;
+
+    subscriber->has_room = watching->has_text_room = false;
+    if (has_room || subscriber->text == SUBSCRIBER_NO_TEXT ||
+        (subscriber->text == SUBSCRIBER_SHARED_TEXT && page->made != NULL)) {
+        return true;
+    }
+    const size_t bytes = page_text_bytes(page, previous);
+    if (bytes < BUFFERS_LARGE_BYTES || buffers_admit(subscriber->loop, bytes)) {
+        return true;
+    }
+    subscriber_refuse(subscriber, page);
+    subscriber->room.is_patient = true;
+    if (room_ask(&subscriber->room, subscriber->loop, bytes, room_found)) {
+        room_found(&subscriber->room, true);
+    }
+    return false;
+}
+
+void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
+                        const struct watch_event *previous)
+{
+    if (text_admit(subscriber, page, previous)) {
+        subscriber->plain = false;
+        metrics_add(METRIC_WATCH_EVENTS, page->n);
+        subscriber->type->deliver(subscriber, page, previous);
+    }
+}
+
 static void delivered(struct watcher *watcher, struct watch_page *page)
 {
     struct subscriber *subscriber = (struct subscriber *)watcher;
@@ -57,9 +105,7 @@ static void delivered(struct watcher *watcher, struct watch_page *page)
         former_ask(subscriber, page);
         return;
     }
-    subscriber->plain = false;
-    metrics_add(METRIC_WATCH_EVENTS, page->n);
-    subscriber->type->deliver(subscriber, page, is_told ? watching->previous : NULL);
+    subscriber_deliver(subscriber, page, is_told ? watching->previous : NULL);
 }
 
 static void failed(struct watcher *watcher, int reason, uint64_t oldest)
@@ -88,13 +134,15 @@ void subscriber_remove(struct subscriber *subscriber)
     if (h2o_linklist_is_linked(&subscriber->former)) {
         h2o_linklist_unlink(&subscriber->former);
     }
+    room_leave(&subscriber->room);
     watcher_remove(hub_of(subscriber), &subscriber->watcher);
     subscriber->loop->watching->idle_ms = clock_now_ms();
 }
 
 void subscriber_ready(struct subscriber *subscriber)
 {
-    if (!h2o_linklist_is_linked(&subscriber->former)) { /* Else the history brings that page */
+    /* Else the history brings that page, or the room does. */
+    if (!h2o_linklist_is_linked(&subscriber->former) && !room_waits(&subscriber->room)) {
         watcher_ready(hub_of(subscriber), &subscriber->watcher);
     }
 }

@@ -27,7 +27,9 @@ struct subscriber {
     struct watcher watcher; /* First */
     const struct subscriber_type *type;
     struct loop *loop;
-    bool wants_previous; /* Set these four before subscriber_add() */
+    bool wants_previous; /* Set these five before subscriber_add() */
+    /* What it makes of a page. A large page waits until that has room in the memory budget */
+    enum { SUBSCRIBER_NO_TEXT, SUBSCRIBER_SHARED_TEXT, SUBSCRIBER_OWN_TEXT } text;
     /* It gets changes only while the caller has one of these rights on all its keys. The caller is borrowed;
      * NULL: the owner sees to that */
     const struct caller *caller;
@@ -38,6 +40,8 @@ struct subscriber {
     bool plain; /* The next page comes without earlier versions: the history has none */
     uint64_t allowed_version; /* Of the grants that allow it, plus 1 */
     h2o_linklist_t former;
+    struct room room; /* For the text of its next page */
+    bool has_room;    /* It has waited for that */
 };
 
 /* It gets the changes after that revision; UINT64_MAX: from now on. The keys are copied. It is not ready.

@@ -31,6 +31,7 @@ static void waiter_disposed(void *pointer)
 {
     struct waiter *waiter = pointer;
 
+    waiter->connection->pinned_bytes -= waiter->part_bytes;
     if (waiter->req != NULL) {
         waiter_forget(waiter);
     }
@@ -143,15 +144,17 @@ void waiter_send(struct waiter *waiter, h2o_iovec_t *parts, size_t n)
     }
     waiter->sending = true;
     waiter->connection->quiet = false;
-    waiter->connection->part_bytes = 0;
     for (size_t i = 0; i < n; i++) {
-        waiter->connection->part_bytes += parts[i].len;
+        waiter->part_bytes += parts[i].len;
     }
+    waiter->connection->pinned_bytes += waiter->part_bytes;
     h2o_send(waiter->req, parts, n, H2O_SEND_STATE_IN_PROGRESS);
 }
 
 void waiter_sent(struct waiter *waiter)
 {
+    waiter->connection->pinned_bytes -= waiter->part_bytes;
+    waiter->part_bytes = 0;
     waiter->sending = false;
     waiter->connection->quiet = true;
     waiter_ready(waiter);

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "front/watching_private.h"
+#include "http/buffers.h"
 
 #define LOOK_MS         1000
 #define SLOT_MS         25
@@ -50,7 +51,8 @@ void waiting_client_end(struct waiting_client *client)
 bool waiting_has_room(const struct loop *loop)
 {
     if (atomic_load_explicit(&loop->server->waiters, memory_order_relaxed) <
-        loop->server->options.watches_max) {
+            loop->server->options.watches_max &&
+        !buffers_are_crowded(loop->server)) {
         return true;
     }
     metrics_add(METRIC_WATCHES_REFUSED, 1);

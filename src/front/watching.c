@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "http/buffers.h"
 
 #include <stdlib.h>
 
@@ -83,6 +84,11 @@ static void hub_begins(void *context)
 static void hub_reads(void *context, struct hub_reading *reading)
 {
     history_read(context, reading);
+}
+
+static bool hub_admits(void *context, size_t bytes)
+{
+    return buffers_admit(((struct watching *)context)->loop, bytes);
 }
 
 static void feed_drain(struct watching *watching)
@@ -184,7 +190,7 @@ int watching_open(struct loop *loop)
 {
     struct watching *watching = calloc(1, sizeof(*watching));
     const struct hub_options options = {
-        .begin = hub_begins, .read = hub_reads, .context = watching};
+        .begin = hub_begins, .read = hub_reads, .context = watching, .admit = hub_admits};
     size_t port = (size_t)(loop - loop->server->loops);
 
     loop->watching = watching;
@@ -213,6 +219,7 @@ void watching_close(struct loop *loop)
     if (watching == NULL) {
         return;
     }
+    watching->is_closed = true;
     topics_close(loop);
     if (watching->subscribed) {
         feed_end(watching);

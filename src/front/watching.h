@@ -40,9 +40,10 @@ struct waiter {
     bool watches;      /* `subscriber` gets changes */
     bool
         filters; /* Set before waiter_begin(): the endpoint itself leaves out what the caller may not see */
-    bool sending;    /* A part of a stream is on its way */
-    uint64_t oldest; /* See WAITER_COMPACTED; 0: not known */
-    int status;      /* See WAITER_FAILED */
+    bool sending;      /* A part of a stream is on its way */
+    size_t part_bytes; /* Of that part. Its text counts in the budget itself */
+    uint64_t oldest;   /* See WAITER_COMPACTED; 0: not known */
+    int status;        /* See WAITER_FAILED */
 };
 
 /* Returns zeros but for the struct waiter. NULL: there are too many, or there is no leader. The request

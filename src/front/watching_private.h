@@ -26,6 +26,7 @@ struct watching {
     bool asking;           /* Where the feed begins. Then it must not end */
     struct question begin; /* That question */
     bool stopping;
+    bool is_closed;    /* The loop runs no more */
     uint64_t begin_ms; /* When to ask again where the feed begins; 0: no need */
     uint64_t idle_ms;  /* Since when nobody waits */
 
@@ -39,6 +40,7 @@ struct watching {
     const struct watch_page *told; /* The page that the history has told, while it is delivered */
     const struct watch_event
         *previous;          /* The versions before its events; NULL: they were not asked */
+    bool has_text_room;     /* Its reading has room for the first text that is made of it */
     h2o_linklist_t formers; /* Questions for such versions */
     unsigned n_formers_sent;
     h2o_linklist_t catch_ups; /* Those that the replica has answered */
@@ -57,7 +59,10 @@ void waiting_clients_look(struct watching *watching, uint64_t now);
 /* Ends all that have nothing to finish. */
 void waiting_clients_end(struct watching *watching, enum waiter_end end);
 
-/* subscriber.c: tells those who have caught up. After the hub has delivered what it has. */
+/* subscriber.c: gives the page to the owner, unless its text has to wait for room. */
+void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
+                        const struct watch_event *previous);
+/* Tells those who have caught up. After the hub has delivered what it has. */
 void catch_ups_look(struct watching *watching);
 
 /* history_reads.c: reads changes for the hub. */

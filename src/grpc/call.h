@@ -68,7 +68,7 @@ struct grpc_api {
  * call. */
 struct text *grpc_message_begin(struct grpc_call *call);
 /* Puts the blob at the present end of the text, without a copy. The call keeps a reference until the bytes have
- * left. At most once, and only in a unary call. */
+ * left. */
 void grpc_message_add_blob(struct grpc_call *call, struct blob *blob);
 void grpc_message_end(struct grpc_call *call);
 /* Whether the client has taken enough of what was sent before. If not, the endpoint of a stream sends nothing

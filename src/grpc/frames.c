@@ -236,6 +236,8 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
     (void)user_data;
     if (stream != NULL && stream->begun) {
         grpc_stream_receive(stream, bytes, n);
+    } else {
+        nghttp2_session_consume_connection(http2, n);
     }
     return 0;
 }

@@ -11,6 +11,8 @@
 /* A client resets a stream for each call that it gives up. libnghttp2 ends the connection beyond: */
 #define RESETS_BURST     10000
 #define RESETS_PER_S_MAX 1000
+/* What a session costs in libnghttp2, about. */
+#define SESSION_BYTES (24u << 10)
 
 int grpc_open(struct loop *loop)
 {
@@ -34,6 +36,7 @@ int grpc_open(struct loop *loop)
     /* etcd's clients send a whole URL as :authority, which HTTP's rules forbid. No field is passed on from here, and
      * stream.c checks those that count. */
     nghttp2_option_set_no_http_messaging(front->options, 1);
+    nghttp2_option_set_no_auto_window_update(front->options, 1); /* See grpc_stream_receive() */
     nghttp2_option_set_no_closed_streams(front->options, 1);
     nghttp2_option_set_stream_reset_rate_limit(front->options, RESETS_BURST, RESETS_PER_S_MAX);
     return 0;
@@ -112,8 +115,9 @@ void grpc_look(struct connection *connection, uint64_t now_ms)
     struct grpc_session *session = connection->grpc;
     const uint32_t idle_ms_max = session->front->loop->server->options.idle_timeout_ms;
 
+    connection->answer_bytes = session->unsent_bytes + session->rest_bytes;
     connection->held_bytes =
-        session->held_bytes + session->rest_bytes + session->socket->input->size;
+        SESSION_BYTES + session->held_bytes - session->unsent_bytes + session->socket->input->size;
     connection->receiving = session->n_receiving > 0;
     connection->answering = session->rest != NULL || session->unsent_bytes > 0;
     if (!h2o_linklist_is_empty(&session->emptied) && session->rest == NULL) {

@@ -13,8 +13,7 @@
 
 /* Writes of one session in one turn, so that others get theirs. */
 #define WRITES_MAX 16
-/* How much clients may send before they hear from the server: on a stream, and on a connection. */
-#define STREAM_WINDOW_BYTES     (1 << 20)
+/* How much clients may send on a connection before they hear from the server. */
 #define CONNECTION_WINDOW_BYTES (16 << 20)
 #define STREAMS_MAX             4096
 
@@ -255,7 +254,6 @@ void grpc_session_open(struct grpc_front *front, struct connection *connection)
 {
     static const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX},
-        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES},
     };
     struct grpc_session *session = calloc(1, sizeof(*session));
 

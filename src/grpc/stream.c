@@ -26,6 +26,11 @@
 /* With so much on its way to the client, a stream has no room. */
 #define STREAM_UNSENT_BYTES_MAX  (256u << 10)
 #define SESSION_UNSENT_BYTES_MAX (4u << 20)
+/* A larger message needs room before the client may send the rest. Its stream then gets a wider window. */
+#define MESSAGE_FREE_BYTES (NGHTTP2_INITIAL_WINDOW_SIZE - ENVELOPE_HEAD_BYTES)
+#define WIDE_WINDOW_BYTES  (1 << 20)
+/* A smaller blob is copied. */
+#define INSET_BYTES_MIN 1024
 /* From one read of a connection: a few bytes may stand for a thousand times as many. */
 #define INFLATED_BYTES_MAX (64u << 20)
 
@@ -84,6 +89,7 @@ static void stream_release(struct grpc_stream *stream)
     const unsigned class = stream->spare_class;
 
     inset_drop(stream);
+    room_leave(&stream->in_room);
     free(stream->reason.bytes);
     if (class >= SPARE_CLASSES || front->n_spares == SPARES_MAX) {
         stream_free(stream);
@@ -161,6 +167,7 @@ struct text *grpc_message_begin(struct grpc_call *call)
     if (stream->taken > out->n / 2) {
         out->n -= stream->taken;
         memmove(out->bytes, out->bytes + stream->taken, out->n);
+        stream->inset.at -= stream->inset.blob != NULL ? stream->taken : 0;
         stream->taken = 0;
     }
     stream->message_at = out->n;
@@ -174,8 +181,14 @@ void grpc_message_add_blob(struct grpc_call *call, struct blob *blob)
 {
     struct grpc_stream *stream = stream_of(call);
 
-    assert(call->method->unary && stream->inset.blob == NULL);
-    if (!stream->ended && blob->bytes > 0) {
+    if (stream->ended) {
+        return;
+    }
+    if (blob->bytes < INSET_BYTES_MIN || stream->inset.blob != NULL) {
+        for (size_t i = 0; i < blob->n_parts; i++) {
+            text_add(&stream->out, blob->parts[i].bytes, blob->parts[i].n);
+        }
+    } else {
         stream->inset.blob = blob_retain(blob);
         stream->inset.at = stream->out.n;
         stream->session->connection->pinned_bytes += blob->bytes;
@@ -190,19 +203,22 @@ void grpc_message_end(struct grpc_call *call)
     if (stream->ended) {
         return;
     }
-    const size_t inset_bytes = stream->inset.blob != NULL ? stream->inset.blob->bytes : 0;
+    const bool has_inset = stream->inset.blob != NULL && stream->inset.at > stream->message_at;
+    const size_t inset_bytes = has_inset ? stream->inset.blob->bytes : 0;
     const size_t length = out->n - stream->message_at - ENVELOPE_HEAD_BYTES + inset_bytes;
     if (out->failed || length > UINT32_MAX) {
-        inset_drop(stream);
+        if (has_inset) {
+            inset_drop(stream);
+        }
         out->n = stream->message_at;
         out->failed = false;
         grpc_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory");
         return;
     }
     envelope_head_write(out->bytes + stream->message_at, length);
-    stream->inset.unsent = inset_bytes;
+    stream->inset.unsent += inset_bytes;
     if (!call->method->unary) {
-        buffers_stream_count(call->loop, out->n - stream->message_at);
+        buffers_count(call->loop, out->n - stream->message_at);
     }
     stream->message_at = out->n;
     stream_count(stream);
@@ -210,7 +226,7 @@ void grpc_message_end(struct grpc_call *call)
 }
 
 /* A stream with something unsent comes here again when that has left. */
-static void room_await(struct grpc_stream *stream)
+static void emptied_await(struct grpc_stream *stream)
 {
     if (stream->wants_room && !stream->ended && grpc_stream_unsent(stream) == 0 &&
         !h2o_linklist_is_linked(&stream->noted)) {
@@ -228,7 +244,7 @@ bool grpc_has_room(struct grpc_call *call)
         return true;
     }
     stream->wants_room = true;
-    room_await(stream);
+    emptied_await(stream);
     return false;
 }
 
@@ -478,6 +494,7 @@ static bool message_handle(struct grpc_stream *stream, enum envelope_event event
         message_deliver(stream);
         text_empty(&stream->in.text);
         envelope_next(&stream->in);
+        room_leave(&stream->in_room);
         return true;
     case ENVELOPE_TOO_LARGE:
         end_with(stream, GRPC_RESOURCE_EXHAUSTED,
@@ -490,9 +507,55 @@ static bool message_handle(struct grpc_stream *stream, enum envelope_event event
     return false;
 }
 
+static void window_open(struct grpc_stream *stream)
+{
+    nghttp2_session_consume_stream(stream->session->http2, stream->id, stream->withheld);
+    stream->withheld = 0;
+}
+
+static void message_wait_ended(struct room *room, bool is_granted)
+{
+    struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_room, room);
+
+    if (stream->ended || envelope_is_complete(&stream->in)) {
+        return;
+    }
+    if (!is_granted) {
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+        return;
+    }
+    (void)text_room(&stream->in.text, stream->in.length - stream->in.text.n);
+    if (stream->call.method->unary) {
+        nghttp2_session_set_local_window_size(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
+                                              WIDE_WINDOW_BYTES);
+    }
+    window_open(stream);
+    grpc_session_wake(stream->session);
+}
+
+/* Flow control holds a large message back until it has room. Other streams of the connection go on. */
+static void window_update(struct grpc_stream *stream, size_t came)
+{
+    struct room *room = &stream->in_room;
+
+    nghttp2_session_consume_connection(stream->session->http2, came);
+    stream->withheld += came;
+    if (stream->ended || room_waits(room) || envelope_is_complete(&stream->in)) {
+        return;
+    }
+    if (stream->in.length > MESSAGE_FREE_BYTES && !room->is_granted) {
+        room->sender = stream->session->connection;
+        if (room_ask(room, stream->call.loop, stream->in.length, message_wait_ended)) {
+            message_wait_ended(room, true);
+        }
+    } else {
+        window_open(stream);
+    }
+}
+
 void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n)
 {
-    const size_t most = stream->call.message_bytes_max;
+    const size_t most = stream->call.message_bytes_max, came = n;
 
     while (!stream->ended && n > 0) {
         if (stream->call.method->unary && envelope_is_complete(&stream->in)) {
@@ -503,6 +566,7 @@ void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_
             break;
         }
     }
+    window_update(stream, came);
     stream_count(stream);
 }
 
@@ -577,5 +641,5 @@ void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n)
         stream->taken = stream->message_at = 0;
     }
     stream_count(stream);
-    room_await(stream);
+    emptied_await(stream);
 }

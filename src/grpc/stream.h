@@ -16,6 +16,8 @@ struct grpc_stream {
     int32_t id;
     unsigned spare_class;
     struct envelope in;
+    struct room in_room; /* Of a large message */
+    size_t withheld;     /* Bytes that have come while it waits. The client's window lacks them */
     struct text out;
     size_t taken;          /* By nghttp2, from `out` */
     size_t message_at;     /* Where the whole messages end, and the endpoint's next one begins */

@@ -15,6 +15,7 @@ struct search {
     struct history_changes *changes;
     size_t capacity, bytes;
     uint64_t revision; /* Later changes do not count yet */
+    uint64_t last;     /* Of the last change that was found */
 };
 
 static int change_copy(const struct archive_change *found, struct history_change *ret_change)
@@ -48,6 +49,15 @@ static size_t bytes_of(const struct history_change *change)
     return sizeof(*change) + change->key_len + change->value_len;
 }
 
+/* Beyond the limit the search goes on, only to learn the size. */
+static bool may_hold(struct history_changes *changes, size_t bytes)
+{
+    if (changes->held_bytes_max != 0 && bytes > changes->held_bytes_max) {
+        changes->lacked_bytes = bytes;
+    }
+    return changes->lacked_bytes == 0;
+}
+
 static int change_add(void *context, const struct archive_change *found)
 {
     struct search *search = context;
@@ -55,10 +65,14 @@ static int change_add(void *context, const struct archive_change *found)
     if (found->revision > search->revision) {
         return 1;
     }
-    if (search->bytes >= changes->bytes_max &&
-        found->revision != changes->changes[changes->n - 1].revision) {
-        changes->upto = changes->changes[changes->n - 1].revision;
+    if (search->bytes >= changes->bytes_max && found->revision != search->last) {
+        changes->upto = search->last;
         return 1;
+    }
+    search->last = found->revision;
+    search->bytes += sizeof(struct history_change) + found->key_len + found->entry.op.value_len;
+    if (!may_hold(changes, search->bytes)) {
+        return 0;
     }
     if (changes->n == search->capacity) {
         size_t capacity = 2 * search->capacity + 16;
@@ -70,9 +84,7 @@ static int change_add(void *context, const struct archive_change *found)
         search->capacity = capacity;
     }
     int error = change_copy(found, &changes->changes[changes->n]);
-    if (error == 0) {
-        search->bytes += bytes_of(&changes->changes[changes->n++]);
-    }
+    changes->n += error == 0;
     return error;
 }
 
@@ -107,20 +119,27 @@ static int previous_take(void *context, const struct archive_change *found)
     return 1;
 }
 
+static void previous_drop(struct history_change *change)
+{
+    if (change->previous != NULL) {
+        free((void *)(uintptr_t)change->previous->key);
+        free(change->previous);
+        change->previous = NULL;
+    }
+}
+
 static void changes_cut(struct history_changes *changes, size_t n)
 {
     assert(n <= changes->n);
     while (changes->n > n) {
         struct history_change *change = &changes->changes[--changes->n];
         free((void *)(uintptr_t)change->key);
-        if (change->previous != NULL) {
-            free((void *)(uintptr_t)change->previous->key);
-            free(change->previous);
-        }
+        previous_drop(change);
     }
 }
 
-static int previous_find(struct archive *archive, struct history_changes *changes)
+static int previous_find(struct archive *archive, struct history_changes *changes,
+                         size_t held_bytes)
 {
     size_t bytes = 0;
     int error = 0;
@@ -134,6 +153,9 @@ static int previous_find(struct archive *archive, struct history_changes *change
             error = archive_versions(archive, change->key, change->key_len, change->revision,
                                      previous_take, &change->previous);
             bytes += change->previous != NULL ? bytes_of(change->previous) : 0;
+            if (!may_hold(changes, held_bytes + bytes)) {
+                previous_drop(change);
+            }
         }
     }
     return error;
@@ -154,7 +176,13 @@ int history_changes_find(struct archive *archive, struct history_changes *change
     if (changes->n > 1) {
         qsort(changes->changes, changes->n, sizeof(*changes->changes), changes_compare);
     }
-    return error == 0 && changes->with_previous ? previous_find(archive, changes) : error;
+    if (error == 0 && changes->with_previous && changes->lacked_bytes == 0) {
+        error = previous_find(archive, changes, search.bytes);
+    }
+    if (changes->lacked_bytes != 0) {
+        history_changes_free(changes);
+    }
+    return error;
 }
 
 void history_changes_free(struct history_changes *changes)

@@ -22,9 +22,12 @@ struct history_changes {
     unsigned char from[TIERS_KEY_BYTES_MAX], to[TIERS_KEY_BYTES_MAX + 1];
     size_t from_len, to_len; /* Keys before `to`. 0: there is no end */
     uint64_t after;
-    size_t bytes_max;   /* It ends with the revision that reaches this size */
-    bool with_previous; /* The versions before count, too */
+    size_t bytes_max;      /* It ends with the revision that reaches this size */
+    bool with_previous;    /* The versions before count, too */
+    size_t held_bytes_max; /* Of the whole answer. 0: no limit */
 
+    /* The answer up to `upto` would exceed held_bytes_max, and is empty. It has at least this size. Else 0 */
+    size_t lacked_bytes;
     uint64_t upto;   /* These are all changes up to this revision. If it is `after`: see `oldest` */
     uint64_t oldest; /* The history has all changes from this revision on; 0: it was not asked */
     struct history_change *changes; /* In the order in which they were made */

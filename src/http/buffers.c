@@ -9,10 +9,10 @@
 #include "http/h2o/tls_socket.h"
 #include "http/handshake.h"
 #include "http/websocket.h"
+#include "watch/feed.h"
 
 #include <h2o/http2_internal.h>
 
-#include <assert.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <stddef.h>
@@ -25,14 +25,36 @@
 #define LOOK_AGAIN_MS    2 /* If an answer finds no room */
 #define MANY_CONNECTIONS 1000
 #define MOVED_PER_S_MIN  1024 /* Bytes. An occasional PING is no progress */
-#define PRESSED_WAIT_MS  1000 /* If answers find no room, slower ones are ended */
-#define REQUEST_BYTES    6144 /* Estimate for a request without its body: libh2o's struct and pool */
+/* After requests have waited for memory for this time, clients below that rate are cut. */
+#define PRESSED_MS       1000
+#define SLOW_BYTES_PER_S (64u << 10)
 #define CUT_WARN_MS      60000
+/* A loop counts answers in such steps, so that few of them touch the shared budget. */
+#define STEP_BYTES (32u << 10)
+
+/* Estimates. A request has libh2o's struct and pool, beside its body. */
+#define REQUEST_BYTES 6144
+#define TLS_BYTES     16384
+#define WAITER_BYTES  512
 
 struct held {
-    size_t bytes;
+    size_t bytes, answer_bytes;
     bool receiving, answering, waiting;
 };
+
+static size_t without(size_t whole, size_t part)
+{
+    return whole > part ? whole - part : 0;
+}
+
+/* ---- Measuring ---- */
+
+/* The part of an answer that has left is freed only with the rest. 0: its size is not known. */
+static size_t answer_bytes(const h2o_req_t *req)
+{
+    return req->res.status != 0 && req->res.content_length != SIZE_MAX ? req->res.content_length
+                                                                       : 0;
+}
 
 /* For a request over HTTP/2, where the fields are copies. */
 static size_t fields_bytes(const h2o_headers_t *fields)
@@ -56,12 +78,11 @@ static struct held held_http2(h2o_req_t *req)
     if (stream->_req_body != NULL) {
         held.bytes += stream->_req_body->size;
     }
-    if (req->res.status != 0 && req->res.content_length != SIZE_MAX) {
-        held.bytes += req->res.content_length; /* The part that has left is freed with the rest */
-        return held;
-    }
     for (size_t i = 0; i < stream->_data.size; i++) {
-        held.bytes += stream->_data.entries[i].len;
+        held.answer_bytes += stream->_data.entries[i].len;
+    }
+    if (answer_bytes(req) > 0) {
+        held.answer_bytes = answer_bytes(req);
     }
     return held;
 }
@@ -71,17 +92,13 @@ static struct held held_http1(const h2o_req_t *req, const h2o_socket_t *socket)
 {
     const struct connection *connection = socket->on_close.data;
     bool handled = req->processed_at.at.tv_sec != 0;
-    struct held held = {.bytes = REQUEST_BYTES + socket->input->size,
-                        .receiving = !handled && socket->input->size > 0,
-                        .answering = handled && req->res.status != 0 && !connection->quiet,
-                        .waiting = !handled && socket->input->size == 0};
 
-    if (req->res.status != 0 && req->res.content_length != SIZE_MAX) {
-        held.bytes += req->res.content_length;
-    } else if (held.answering) {
-        held.bytes += connection->part_bytes;
-    }
-    return held;
+    return (struct held){.bytes = REQUEST_BYTES +
+                                  (socket->input->size > 0 ? socket->input->capacity : 0),
+                         .answer_bytes = answer_bytes(req),
+                         .receiving = !handled && socket->input->size > 0,
+                         .answering = handled && req->res.status != 0 && !connection->quiet,
+                         .waiting = !handled && socket->input->size == 0};
 }
 
 static int request_look(h2o_req_t *req, void *unused)
@@ -98,6 +115,7 @@ static int request_look(h2o_req_t *req, void *unused)
     connection = socket->on_close.data;
     held = is_http2 ? held_http2(req) : held_http1(req, socket);
     connection->held_bytes += held.bytes;
+    connection->answer_bytes += held.answer_bytes;
     connection->receiving |= held.receiving;
     connection->answering |= held.answering;
     connection->waiting |= held.waiting;
@@ -121,77 +139,151 @@ static void look_at_frames(const h2o_context_t *context)
     }
 }
 
-void buffers_tell_cut(struct connection *connection, const char *reason)
+/* All that would come free with the connection, unless others share its blobs. */
+static size_t weight_of(const struct connection *connection)
 {
-    struct loop *loop = connection->loop;
-    uint64_t now = clock_now_ms();
+    return connection->held_bytes + connection->answer_bytes + connection->pinned_bytes +
+           connection->granted_bytes;
+}
 
-    connection->cut = true;
-    metrics_add(METRIC_CONNECTIONS_CUT, 1);
-    if (loop->buffers.warned_ms != 0 && now - loop->buffers.warned_ms < CUT_WARN_MS) {
-        return;
+/* Memory of watches that belongs to no loop. The first loop counts it. */
+static size_t other_bytes(const struct loop *loop)
+{
+    const struct http_server *server = loop->server;
+
+    return loop == server->loops
+               ? (size_t)server->waiters * WAITER_BYTES + feed_backlog_bytes(server->options.feed)
+               : 0;
+}
+
+/* Replaces what the loop has counted in the budget by what its connections hold. */
+static void held_publish(struct loop *loop)
+{
+    struct http_server *server = loop->server;
+    const size_t other = other_bytes(loop);
+    size_t standing = 0, answers = 0, largest = 0;
+
+    for (const struct connection *connection = loop->connections; connection != NULL;
+         connection = connection->next) {
+        if (!connection->cut) {
+            const size_t bytes = connection->held_bytes + connection->answer_bytes;
+            standing += connection->held_bytes;
+            answers += connection->answer_bytes;
+            largest = bytes > largest ? bytes : largest;
+        }
     }
-    loop->buffers.warned_ms = now;
-    log_warning("a connection was cut", LOG_TEXT("reason", reason),
-                LOG_U64("held_bytes", connection->held_bytes));
+    const size_t before = loop->buffers.standing_bytes, now = standing + other;
+    budget_force(server->budget, without(now, before));
+    budget_give(server->budget, without(before, now));
+    server->rooms.standing += now - before;
+    room_force(server, without(answers, loop->buffers.answer_bytes));
+    room_give(server, without(loop->buffers.answer_bytes, answers));
+    server->buffers.held_bytes += standing + answers - loop->buffers.held_bytes;
+    loop->buffers.standing_bytes = now;
+    loop->buffers.answer_bytes = answers;
+    loop->buffers.held_bytes = standing + answers;
+    loop->buffers.largest_bytes = largest;
+    loop->buffers.spare_bytes = loop->buffers.made_bytes = 0;
 }
 
-static void connection_cut(struct connection *connection, const char *reason)
+/* Measures what all connections hold now. Blobs and the rooms of bodies are in the budget already. */
+static void connections_look(struct loop *loop, uint64_t now)
 {
-    buffers_tell_cut(connection, reason);
-    shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+    const h2o_globalconf_t *config = loop->context.globalconf;
+    struct connection *connection;
+
+    for (connection = loop->connections; connection != NULL; connection = connection->next) {
+        connection->held_bytes = connection->answer_bytes = 0;
+        connection->receiving = connection->answering = false;
+        connection->waiting = connection->unknown;
+        if (connection->grpc != NULL) {
+            grpc_look(connection, now);
+        } else if (connection->websocket != NULL) {
+            websocket_look(connection, now);
+        } else if (connection->handshake != NULL) {
+            handshake_look(connection, now);
+        }
+        if (connection->tls != NULL) {
+            connection->held_bytes += TLS_BYTES + tls_socket_unsent_bytes(connection->tls);
+        }
+    }
+    config->http1.callbacks.foreach_request(&loop->context, request_look, NULL);
+    config->http2.callbacks.foreach_request(&loop->context, request_look, NULL);
+    look_at_frames(&loop->context);
+    for (connection = loop->connections; connection != NULL; connection = connection->next) {
+        connection->held_bytes = without(connection->held_bytes, connection->granted_bytes);
+        if (connection->grpc == NULL) {
+            connection->answer_bytes = without(connection->answer_bytes, connection->pinned_bytes);
+        }
+        /* A client cannot send a body that the server holds back. */
+        connection->receiving &= connection->n_bodies_waiting == 0;
+    }
+    held_publish(loop);
+    loop->buffers.looked_ms = now;
 }
+
+/* ---- Progress ---- */
 
 /* Reads how many bytes the connection has received, and how many its peer has acknowledged. Returns
  * false if the kernel does not tell. libh2o cannot know: it hands an answer to the kernel all at
  * once. */
-static bool connection_moved(const struct connection *connection, uint64_t *ret_received,
-                             uint64_t *ret_taken)
+static bool mark_set(const struct connection *connection, struct connection_mark *mark,
+                     uint64_t now)
 {
     struct tcp_info info = {0};
     socklen_t size = sizeof(info);
+    const bool tells =
+        getsockopt(h2o_socket_get_fd(connection->socket), IPPROTO_TCP, TCP_INFO, &info, &size) ==
+            0 &&
+        size >= offsetof(struct tcp_info, tcpi_bytes_received) + sizeof(info.tcpi_bytes_received);
 
-    if (getsockopt(h2o_socket_get_fd(connection->socket), IPPROTO_TCP, TCP_INFO, &info, &size) !=
-            0 ||
-        size < offsetof(struct tcp_info, tcpi_bytes_received) + sizeof(info.tcpi_bytes_received)) {
-        return false;
-    }
-    *ret_received = info.tcpi_bytes_received;
-    *ret_taken = info.tcpi_bytes_acked;
-    return true;
+    *mark = (struct connection_mark){now, info.tcpi_bytes_received, info.tcpi_bytes_acked};
+    return tells;
 }
 
-static void connection_mark(struct connection *connection, uint64_t now)
+struct slowness {
+    bool sends, reads;
+};
+
+/* Moves the mark. Returns whether the client has stayed below this rate since the mark, though it had data to
+ * move. */
+static struct slowness mark_move(const struct connection *connection, struct connection_mark *mark,
+                                 uint64_t now, uint64_t bytes_per_s)
 {
-    connection->marked_ms = now;
-    connection->can_mark =
-        connection_moved(connection, &connection->received_mark, &connection->taken_mark);
+    const struct connection_mark old = *mark;
+    const uint64_t least = bytes_per_s * (now - old.ms) / 1000;
+    const bool tells = mark_set(connection, mark, now);
+
+    return (struct slowness){
+        .sends = tells && connection->receiving && mark->received - old.received < least,
+        .reads = tells && connection->answering && mark->taken - old.taken < least};
 }
 
-/* Whether the connection moved almost nothing during the idle timeout. */
+/* Notes whether the client is slow. Returns whether it moved almost nothing during the idle timeout. */
 static bool is_stalled(struct connection *connection, uint64_t now)
 {
-    uint64_t received, taken, least, elapsed_ms;
-    bool stalled;
-
     if (!connection->receiving && !connection->answering) {
         connection->busy_ms = 0;
+        connection->sends_slowly = connection->reads_slowly = false;
         return false;
     }
     if (connection->busy_ms == 0) {
         connection->busy_ms = now;
-        connection_mark(connection, now);
+        mark_set(connection, &connection->stall_mark, now);
+        connection->pace_mark = connection->stall_mark;
     }
-    elapsed_ms = now - connection->marked_ms;
-    if (elapsed_ms < connection->loop->server->options.idle_timeout_ms) {
+    if (now - connection->pace_mark.ms >= PRESSED_MS) {
+        const struct slowness slow =
+            mark_move(connection, &connection->pace_mark, now, SLOW_BYTES_PER_S);
+        connection->sends_slowly = slow.sends && connection->granted_bytes > 0;
+        connection->reads_slowly = slow.reads;
+    }
+    if (now - connection->stall_mark.ms < connection->loop->server->options.idle_timeout_ms) {
         return false;
     }
-    least = MOVED_PER_S_MIN * elapsed_ms / 1000;
-    stalled = connection->can_mark && connection_moved(connection, &received, &taken) &&
-              ((connection->receiving && received - connection->received_mark < least) ||
-               (connection->answering && taken - connection->taken_mark < least));
-    connection_mark(connection, now);
-    return stalled;
+    const struct slowness stalled =
+        mark_move(connection, &connection->stall_mark, now, MOVED_PER_S_MIN);
+    return stalled.sends || stalled.reads;
 }
 
 /* Whether the connection waited for an HTTP/1 request during the whole idle timeout. libh2o's own
@@ -209,87 +301,109 @@ static bool is_idle(struct connection *connection, uint64_t now)
            now - connection->waiting_ms >= connection->loop->server->options.idle_timeout_ms;
 }
 
-/* There is always room for two bodies of the largest size. */
-static uint64_t budget_of(const struct loop *loop)
-{
-    uint64_t share = loop->server->options.buffers_bytes_max / loop->server->n_loops;
-    uint64_t least = 2 * (uint64_t)loop->server->config.max_request_entity_size;
+/* ---- Cutting ---- */
 
-    return share > least ? share : least;
+void buffers_tell_cut(struct connection *connection, const char *reason)
+{
+    struct loop *loop = connection->loop;
+    uint64_t now = clock_now_ms();
+
+    connection->cut = true;
+    metrics_add(METRIC_CONNECTIONS_CUT, 1);
+    if (loop->buffers.warned_ms != 0 && now - loop->buffers.warned_ms < CUT_WARN_MS) {
+        return;
+    }
+    loop->buffers.warned_ms = now;
+    log_warning("a connection was cut", LOG_TEXT("reason", reason),
+                LOG_U64("held_bytes", weight_of(connection)));
 }
 
-/* Returns the connection that holds the most and is not being closed yet. `slow`: only one that has
- * been taking answers for some time. */
-static struct connection *largest(const struct loop *loop, bool slow, uint64_t now)
+static void connection_cut(struct connection *connection, const char *reason)
+{
+    buffers_tell_cut(connection, reason);
+    shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+    intake_abandon(connection);
+}
+
+/* The most that all connections may hold. */
+static size_t held_bytes_max(const struct http_server *server)
+{
+    const size_t most = budget_max(server->budget), least = room_bytes_max(server);
+
+    return most > least ? most : least;
+}
+
+/* Requests and the first bytes of bodies arrive without asking. They may exceed the budget by a quarter, so that
+ * they cost nobody the connection while a large answer leaves. */
+static bool is_overdrawn(const struct http_server *server)
+{
+    const size_t most = held_bytes_max(server), held = server->buffers.held_bytes;
+
+    return held > most || (held > most / 2 && budget_used(server->budget) > most + most / 4);
+}
+
+/* Another loop may have a far larger connection, and cuts that one. */
+static bool has_largest(const struct loop *loop)
+{
+    const struct http_server *server = loop->server;
+
+    for (size_t i = 0; i < server->options.loops; i++) {
+        if (server->loops[i].buffers.largest_bytes / 2 > loop->buffers.largest_bytes) {
+            return false;
+        }
+    }
+    return loop->buffers.largest_bytes > 0;
+}
+
+static void largest_cut(struct loop *loop)
+{
+    while (is_overdrawn(loop->server) && has_largest(loop)) {
+        struct connection *connection = loop->connections;
+        while (connection->cut ||
+               connection->held_bytes + connection->answer_bytes != loop->buffers.largest_bytes) {
+            connection = connection->next;
+        }
+        connection_cut(connection,
+                       "connections hold more than buffers_bytes_max, and this one holds the most");
+        held_publish(loop);
+    }
+}
+
+/* The heaviest slow client. `readers`: those that read slowly count, too. */
+static struct connection *slow_find(const struct loop *loop, bool readers)
 {
     struct connection *found = NULL;
 
     for (struct connection *connection = loop->connections; connection != NULL;
          connection = connection->next) {
-        if (connection->cut ||
-            (slow && (!connection->answering || now - connection->busy_ms < PRESSED_WAIT_MS))) {
-            continue;
-        }
-        if (found == NULL || connection->held_bytes + (slow ? connection->pinned_bytes : 0) >
-                                 found->held_bytes + (slow ? found->pinned_bytes : 0)) {
+        if (!connection->cut &&
+            (connection->sends_slowly || (readers && connection->reads_slowly)) &&
+            (found == NULL || weight_of(connection) > weight_of(found))) {
             found = connection;
         }
     }
     return found;
 }
 
-static void make_room(struct loop *loop, uint64_t now)
+/* While requests wait for memory, slow clients give way. */
+static void slow_cut(struct loop *loop, uint64_t now)
 {
+    const struct http_server *server = loop->server;
+    const bool was_refused = server->buffers.refused_ms + PRESSED_MS > now;
+    const size_t wanted = budget_wanted(server->budget) + was_refused;
+    const size_t all = wanted + budget_wanted(server->rooms.bodies);
     struct connection *connection;
 
-    while (loop->buffers.held_bytes > budget_of(loop) &&
-           (connection = largest(loop, false, now)) != NULL) {
-        connection_cut(connection,
-                       "connections hold more than buffers_bytes_max, and this one holds the most");
-        loop->buffers.held_bytes -= connection->held_bytes;
+    if (all == 0 || loop->buffers.pressed_ms == 0) {
+        loop->buffers.pressed_ms = all == 0 ? 0 : now;
+        return;
     }
-    if (loop->buffers.refused && (connection = largest(loop, true, now)) != NULL) {
-        connection_cut(connection,
-                       "buffers_bytes_max leaves no room for answers, and this client reads its "
-                       "own too slowly");
+    for (size_t freed = 0; freed < all && now - loop->buffers.pressed_ms >= PRESSED_MS &&
+                           (connection = slow_find(loop, wanted > 0)) != NULL;) {
+        connection_cut(connection, "requests wait for memory (buffers_bytes_max), and this client "
+                                   "sends or reads too slowly");
+        freed += weight_of(connection);
     }
-    loop->buffers.refused = false;
-}
-
-/* Measures what all connections hold now. */
-static void connections_look(struct loop *loop, uint64_t now)
-{
-    const h2o_globalconf_t *config = loop->context.globalconf;
-    struct connection *connection;
-
-    for (connection = loop->connections; connection != NULL; connection = connection->next) {
-        connection->held_bytes = 0;
-        connection->receiving = connection->answering = false;
-        connection->waiting = connection->unknown;
-        if (connection->grpc != NULL) {
-            grpc_look(connection, now);
-        } else if (connection->websocket != NULL) {
-            websocket_look(connection, now);
-        } else if (connection->handshake != NULL) {
-            handshake_look(connection, now);
-        }
-        if (connection->tls != NULL) {
-            connection->held_bytes += tls_socket_unsent_bytes(connection->tls);
-        }
-    }
-    config->http1.callbacks.foreach_request(&loop->context, request_look, NULL);
-    config->http2.callbacks.foreach_request(&loop->context, request_look, NULL);
-    look_at_frames(&loop->context);
-    loop->buffers.held_bytes = 0;
-    for (connection = loop->connections; connection != NULL; connection = connection->next) {
-        if (connection->grpc == NULL) {
-            assert(connection->held_bytes >= connection->pinned_bytes);
-            connection->held_bytes -= connection->pinned_bytes;
-        }
-        loop->buffers.held_bytes += connection->cut ? 0 : connection->held_bytes;
-    }
-    loop->buffers.made_bytes = 0;
-    loop->buffers.looked_ms = now;
 }
 
 void buffers_check(struct loop *loop)
@@ -301,59 +415,86 @@ void buffers_check(struct loop *loop)
         return;
     }
     connections_look(loop, now);
+    largest_cut(loop);
     for (struct connection *connection = loop->connections, *next; connection != NULL;
          connection = next) {
         n++;
         next = connection->next;
         if (!connection->cut && is_stalled(connection, now)) {
             connection_cut(connection, "it sent or received almost nothing for idle_timeout");
-            loop->buffers.held_bytes -= connection->held_bytes;
         } else if (is_idle(connection, now)) {
             /* libh2o closes it as if the peer had done so, and does not look for another
              * request. */
             connection->socket->_cb.read(connection->socket, h2o_socket_error_closed);
         }
     }
-    make_room(loop, now);
+    slow_cut(loop, now);
     loop->buffers.check_ms = now + (n < MANY_CONNECTIONS ? CHECK_MS : CHECK_MANY_MS);
 }
 
-static bool has_room(const struct loop *loop, size_t bytes)
-{
-    uint64_t held = loop->buffers.held_bytes + loop->buffers.made_bytes;
+/* ---- Admitting ---- */
 
-    return held == 0 || held + bytes <= budget_of(loop);
+void buffers_recount(struct loop *loop)
+{
+    const uint64_t now = clock_now_ms();
+
+    if (loop->buffers.answer_bytes > 0 && now - loop->buffers.looked_ms >= LOOK_AGAIN_MS) {
+        connections_look(loop, now);
+    }
+}
+
+bool buffers_are_crowded(const struct http_server *server)
+{
+    return server->rooms.standing > held_bytes_max(server) / 4 * 3;
+}
+
+/* Makes sure that the loop has counted so many bytes for new answers. */
+static bool spare_fill(struct loop *loop, size_t bytes, bool forces)
+{
+    const size_t more = bytes > STEP_BYTES ? bytes : STEP_BYTES;
+
+    if (bytes <= loop->buffers.spare_bytes) {
+        return true;
+    }
+    if (forces) {
+        room_force(loop->server, more);
+    } else if (!room_take(loop->server, more)) {
+        return false;
+    }
+    loop->buffers.answer_bytes += more;
+    loop->buffers.spare_bytes += more;
+    return true;
+}
+
+void buffers_count(struct loop *loop, size_t bytes)
+{
+    spare_fill(loop, bytes, true);
+    loop->buffers.spare_bytes -= bytes;
+    loop->buffers.made_bytes += bytes;
 }
 
 bool buffers_admit(struct loop *loop, size_t bytes)
 {
-    uint64_t now;
-
-    /* Most of the earlier answers may have left since the last check. */
-    if (!has_room(loop, bytes) &&
-        (now = clock_now_ms()) - loop->buffers.looked_ms >= LOOK_AGAIN_MS) {
-        connections_look(loop, now);
+    if (!spare_fill(loop, bytes, false)) {
+        buffers_recount(loop); /* Most of the earlier answers may have left since the last check */
+        if (!spare_fill(loop, bytes, false)) {
+            loop->server->buffers.refused_ms = clock_now_ms();
+            return false;
+        }
     }
-    if (!has_room(loop, bytes)) {
-        loop->buffers.refused = true;
-        return false;
-    }
-    loop->buffers.made_bytes += bytes;
+    buffers_count(loop, bytes);
     return true;
 }
 
 /* They take half of the room that is left, and always get a little. */
 bool buffers_stream_admit(struct loop *loop)
 {
+    const struct budget *budget = loop->server->budget;
+
     if (loop->buffers.made_bytes < BUFFERS_LARGE_BYTES ||
-        loop->buffers.held_bytes + 2 * loop->buffers.made_bytes < budget_of(loop)) {
+        budget_used(budget) + loop->buffers.made_bytes < budget_max(budget)) {
         return true;
     }
     loop->buffers.check_ms = 0; /* At the end of this turn, when the kernel has taken its part */
     return false;
-}
-
-void buffers_stream_count(struct loop *loop, size_t bytes)
-{
-    loop->buffers.made_bytes += bytes;
 }

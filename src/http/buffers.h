@@ -1,15 +1,13 @@
-/* Limits the memory that connections hold: bodies that arrive, and answers that leave.
+/* Counts what connections hold in the memory budget (base/budget.h): open requests, and answers that leave.
  *
- * libh2o waits forever for an HTTP/2 peer that does not accept its answers, or that sends a body
- * very slowly. It also collects whole bodies in memory. So each loop checks its connections many
- * times a second:
+ * libh2o does not tell when it frees memory, and waits forever for an HTTP/2 peer that does not accept its answers.
+ * So each loop measures its connections many times a second. A large answer is counted before it is made, and the
+ * next check replaces that by what is left of it. The loop closes:
  *
- * - It closes a connection that has data to move, but moved almost none during the idle timeout.
- * - If all connections together hold more than the loop's share of buffers_bytes_max, it closes
- *   those that hold the most.
- * - It refuses a large answer that has no room, before the answer is made.
+ * - a connection that has data to move, but moved almost none during the idle timeout;
+ * - slow clients, once requests have waited for memory for a second;
+ * - the connections that hold the most, if all of them together exceed the budget.
  *
- * Between two checks a loop can exceed the limit only by the data that it reads in that time.
  * Everything runs on the loop's thread.
  */
 #ifndef TIERKV_HTTP_BUFFERS_H
@@ -20,19 +18,23 @@
 /* Smaller answers need no buffers_admit(). */
 #define BUFFERS_LARGE_BYTES 4096
 
-/* Whether there is room for another answer of this size. There always is if no other connection
- * holds anything. */
+/* Whether there is room (room.h) for another answer of this size. If so, it is counted. */
 bool buffers_admit(struct loop *loop, size_t bytes);
+/* Counts an answer or a message in any case. */
+void buffers_count(struct loop *loop, size_t bytes);
+/* Whether open requests fill most of the budget, so that no more should begin to wait for changes. */
+bool buffers_are_crowded(const struct http_server *server);
 
 /* Counts a connection that the loop closes because of its peer, and sometimes logs one. */
 void buffers_tell_cut(struct connection *connection, const char *reason);
 
 /* Called in each round of the loop. */
 void buffers_check(struct loop *loop);
+/* Returns the room of answers that have left, earlier than the next check would. */
+void buffers_recount(struct loop *loop);
 
 /* For streams that can wait, since one change may be copied for thousands of them: whether they may send more
- * before the next check, and what they have sent. */
+ * before the next check. */
 bool buffers_stream_admit(struct loop *loop);
-void buffers_stream_count(struct loop *loop, size_t bytes);
 
 #endif

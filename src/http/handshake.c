@@ -233,7 +233,6 @@ static void plain_take(struct connection *connection)
 {
     if (tls_mode(connection->loop->server->options.tls, TLS_CLIENTS) == TLS_OPTIONAL) {
         handshake_free(connection);
-        h2o_socket_dont_read(connection->socket, 0);
         connection_serve(connection, false);
         return;
     }

@@ -243,6 +243,12 @@ void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, co
     respond_error(req, loop, 503, code, message, outcome);
 }
 
+void respond_no_room(h2o_req_t *req, struct loop *loop)
+{
+    respond_unavailable(req, loop, "busy", "other requests hold all the memory (buffers_bytes_max)",
+                        OUTCOME_NOT_APPLIED);
+}
+
 void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow)
 {
     char message[128];

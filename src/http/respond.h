@@ -25,6 +25,8 @@ void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *co
                    const char *message, enum outcome outcome);
 void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, const char *message,
                          enum outcome outcome);
+/* The request has waited for memory in vain. */
+void respond_no_room(h2o_req_t *req, struct loop *loop);
 void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);
 /* Sends a 307 to the same path and query on the leader, or a 503 if no leader is known. */
 void respond_redirect(h2o_req_t *req, struct loop *loop);

@@ -11,6 +11,7 @@
 #include "http/handshake.h"
 #include "http/origin.h"
 #include "http/respond.h"
+#include "json/tree.h"
 
 #include "base/listeners.h"
 #include "base/metrics.h"
@@ -24,6 +25,8 @@
 #define LISTEN_BACKLOG 1024
 /* From the first to the last byte of an HTTP/1 request. */
 #define REQUEST_MS_MAX (24 * 60 * 60 * 1000)
+/* A smaller body is parsed without room in the budget. */
+#define PARSED_FREE_BYTES 4096
 /* libh2o enforces this limit only for HTTP/1. */
 #define HEADER_FIELDS_MAX 100
 
@@ -108,6 +111,44 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
     return connection->surplus;
 }
 
+static void parser_go_on(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+{
+    (void)own;
+    if (room == NULL) {
+        respond_no_room(req, loop);
+        return;
+    }
+    /* The request may be gone afterwards. Endpoints parse at once, and free the tree. */
+    const size_t bytes = room->bytes;
+    room_force(loop->server, bytes);
+    room_leave(room);
+    gate_pass(req, loop);
+    room_give(loop->server, bytes);
+}
+
+static bool path_begins(const h2o_req_t *req, const char *prefix, size_t n)
+{
+    return req->path.len >= n && memcmp(req->path.base, prefix, n) == 0;
+}
+
+/* A large body needs room for its parser, unless it is a value. */
+static void large_pass(h2o_req_t *req, struct loop *loop)
+{
+    const h2o_iovec_t body = req->entity;
+
+    if (intake_is_refused(req)) {
+        respond_no_room(req, loop);
+    } else if (early_redirect_is_due(req)) {
+        respond_redirect(req, loop);
+    } else if (path_begins(req, H2O_STRLIT("/key/")) || path_begins(req, H2O_STRLIT("/v1/kv/"))) {
+        gate_pass(req, loop);
+    } else {
+        const bool makes_tree = !path_begins(req, H2O_STRLIT("/key"));
+        room_await(req, loop, body.len + (makes_tree ? json_tree_bytes(body.base, body.len) : 0),
+                   parser_go_on, NULL);
+    }
+}
+
 /* Uses the path as the client sent it: dots and double slashes are normal bytes of a key. */
 static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 {
@@ -115,6 +156,9 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 
     (void)handler;
     count_method(req);
+    if (req->entity.base != NULL) {
+        intake_complete(req);
+    }
     if (!end_is_certain(req)) {
         req->http1_is_persistent = 0;
         linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
@@ -140,11 +184,11 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     if (req->path.len == 0 || req->path.base[0] != '/') {
         to_origin_form(req);
     }
-    if (early_redirect_is_due(req)) {
-        respond_redirect(req, loop);
-        return 0;
+    if (req->entity.len < PARSED_FREE_BYTES) {
+        gate_pass(req, loop);
+    } else {
+        large_pass(req, loop);
     }
-    gate_pass(req, loop);
     return 0;
 }
 
@@ -221,8 +265,6 @@ static void configure(struct http_server *server)
 {
     const struct http_server_options *options = &server->options;
     h2o_globalconf_t *config = &server->config;
-    size_t body_max = options->max_body_bytes > options->max_value_bytes ? options->max_body_bytes
-                                                                         : options->max_value_bytes;
     h2o_hostconf_t *host;
     h2o_handler_t *handler;
 
@@ -230,7 +272,7 @@ static void configure(struct http_server *server)
     config->server_name = h2o_iovec_init(H2O_STRLIT("tierkv"));
     /* Below this limit, endpoints answer 413 themselves. Beyond it nothing more is buffered: libh2o
      * refuses such a body over HTTP/1. Over HTTP/2 the endpoint still refuses it (guard_body.h). */
-    config->max_request_entity_size = 2 * body_max + 65536;
+    config->max_request_entity_size = 2 * intake_body_bytes_max(server) + 65536;
     config->http1.req_timeout = REQUEST_MS_MAX; /* buffers.c ends idle and stalled connections */
     config->http2.idle_timeout = options->idle_timeout_ms;
     config->http2.max_concurrent_requests_per_connection = 1024;
@@ -286,8 +328,7 @@ int http_server_start(const struct http_server_options *options, struct http_ser
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
-    server->budget = budget_new(options->buffers_bytes_max);
-    if (server->budget == NULL) {
+    if (!rooms_shared_open(server)) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -337,7 +378,7 @@ void http_server_free(struct http_server *server)
         loop_free(&server->loops[i]);
     }
     pthread_mutex_destroy(&server->watching_mutex);
-    budget_free(server->budget);
+    rooms_shared_close(server);
     handshakes_close(server);
     h2o_config_dispose(&server->config);
     free(server->loops);

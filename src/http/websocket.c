@@ -18,6 +18,7 @@
 #include <string.h>
 
 #define UNSENT_BYTES_MAX (256u << 10)
+#define SOCKET_BYTES     (12u << 10) /* What libwslay takes for a connection, about */
 #define KEY_BYTES        24
 
 struct websocket {
@@ -65,20 +66,42 @@ static void frames_gather(struct websocket *socket)
     turn_ask(socket);
 }
 
-static void frame_send(struct websocket *socket, uint8_t opcode, const char *bytes, size_t n)
+/* libwslay would copy the message once more. It never holds a part of a frame back, so that frames cannot mix. */
+static void frame_send(struct websocket *socket, uint8_t opcode, const h2o_iovec_t *parts,
+                       size_t n_parts)
 {
-    const struct wslay_event_msg message = {opcode, (const uint8_t *)bytes, n};
+    size_t n = 0;
 
-    if (!socket->ended && !socket->broken) {
-        socket->broken = wslay_event_queue_msg(socket->wslay, &message) == WSLAY_ERR_NOMEM;
-        frames_gather(socket);
+    if (socket->ended || socket->broken) {
+        return;
     }
+    for (size_t i = 0; i < n_parts; i++) {
+        n += parts[i].len;
+    }
+    const size_t length_bytes = n < 126 ? 0 : n <= UINT16_MAX ? 2 : 8; /* RFC 6455, section 5.2 */
+    uint8_t head[10] = {0x80 | opcode, (uint8_t)(n < 126 ? n : length_bytes == 2 ? 126 : 127)};
+    for (size_t i = 0; i < length_bytes; i++) {
+        head[2 + i] = (uint8_t)((uint64_t)n >> 8 * (length_bytes - 1 - i));
+    }
+    buffers_count(socket->loop, n);
+    (void)text_room(&socket->gathered, sizeof(head) + n);
+    text_add(&socket->gathered, (const char *)head, 2 + length_bytes);
+    for (size_t i = 0; i < n_parts; i++) {
+        text_add(&socket->gathered, parts[i].base, parts[i].len);
+    }
+    frames_gather(socket);
+}
+
+void websocket_send_parts(struct websocket *socket, const h2o_iovec_t *parts, size_t n_parts)
+{
+    frame_send(socket, WSLAY_TEXT_FRAME, parts, n_parts);
 }
 
 void websocket_send(struct websocket *socket, const char *bytes, size_t n)
 {
-    buffers_stream_count(socket->loop, n);
-    frame_send(socket, WSLAY_TEXT_FRAME, bytes, n);
+    const h2o_iovec_t part = h2o_iovec_init(bytes, n);
+
+    websocket_send_parts(socket, &part, 1);
 }
 
 void websocket_end(struct websocket *socket)
@@ -209,8 +232,8 @@ void websocket_look(struct connection *connection, uint64_t now_ms)
     struct websocket *socket = connection->websocket;
     const uint64_t idle_ms_max = socket->loop->server->options.idle_timeout_ms;
 
-    connection->held_bytes =
-        socket->gathered.capacity + socket->written.capacity + socket->incomplete_bytes;
+    connection->held_bytes = SOCKET_BYTES + socket->incomplete_bytes;
+    connection->answer_bytes = socket->gathered.capacity + socket->written.capacity;
     connection->answering = socket->written.n > 0;
     /* Not all clients answer. The kernel notices those that are gone, as nobody acknowledges the ping. */
     if (now_ms >= socket->heard_ms + idle_ms_max) {

@@ -32,6 +32,8 @@ void *websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket
 bool websocket_has_room(struct websocket *socket);
 /* Copies a text message. Without memory the connection ends. */
 void websocket_send(struct websocket *socket, const char *bytes, size_t n);
+/* The same for one message in several parts. */
+void websocket_send_parts(struct websocket *socket, const h2o_iovec_t *parts, size_t n_parts);
 /* Closes after what was sent. */
 void websocket_end(struct websocket *socket);
 

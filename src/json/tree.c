@@ -41,3 +41,16 @@ bool json_tree_fits(const char *text, size_t n)
     }
     return values <= JSON_TREE_VALUES_MAX && containers <= JSON_TREE_CONTAINERS_MAX;
 }
+
+size_t json_tree_bytes(const char *text, size_t n)
+{
+    enum { VALUE_BYTES = 128, CONTAINER_BYTES = 256 };
+    size_t values = 0, containers = 0;
+    for (size_t at = 0; at < n; at++) {
+        const char c = text[at];
+        containers += (c == '{' || c == '[') && containers < JSON_TREE_CONTAINERS_MAX;
+        values += (c == '{' || c == '[' || c == ',') && values < JSON_TREE_VALUES_MAX;
+        at = c == '"' ? string_skip(text, n, at) : at;
+    }
+    return n + values * VALUE_BYTES + containers * CONTAINER_BYTES;
+}

@@ -14,5 +14,7 @@
 /* Whether the first value of the text is within the limits. Call it before json_loadb(), which finds all other
  * faults. Takes no memory, and reads no further than the end of that value. */
 bool json_tree_fits(const char *text, size_t n);
+/* About the most memory that the tree of any value in the text takes, with its strings. */
+size_t json_tree_bytes(const char *text, size_t n);
 
 #endif

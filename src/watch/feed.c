@@ -240,6 +240,16 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
     }
 }
 
+size_t feed_backlog_bytes(const struct feed *feed)
+{
+    size_t most = 0;
+    for (size_t i = 0; i < feed->n_ports; i++) {
+        const size_t bytes = atomic_load_explicit(&feed->ports[i].bytes, memory_order_relaxed);
+        most = bytes > most ? bytes : most;
+    }
+    return most;
+}
+
 int feed_fd(const struct feed *feed, size_t port)
 {
     return inbox_fd(feed->ports[port].inbox);

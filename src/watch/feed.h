@@ -37,6 +37,9 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
 /* Any thread, before the Raft loop is told to call feed_put() again. */
 void feed_begin(struct feed *feed);
 
+/* Any thread: the memory of the entries that the slowest loop has yet to take. */
+size_t feed_backlog_bytes(const struct feed *feed);
+
 /* ---- For the loop that has this port ---- */
 
 /* Readable when there is something to take. */

@@ -10,6 +10,8 @@
 
 /* A page ends with the entry in which it reaches this size. */
 #define PAGE_BYTES (256u << 10)
+/* A page with more events must be admitted, and its memory is not kept. */
+#define EVENTS_KEPT_MAX 4096
 /* Questions to the history at one time. Other watchers wait. */
 #define READINGS_MAX 4
 
@@ -110,12 +112,13 @@ static void page_free(struct hub *hub)
 static bool room_for(void **memory, size_t *max, size_t n, size_t size)
 {
     if (n > *max) {
-        void *grown = realloc(*memory, 2 * n * size);
+        const size_t more = n > 2 * *max ? n : 2 * *max;
+        void *grown = realloc(*memory, more * size);
         if (grown == NULL) {
             return false;
         }
         *memory = grown;
-        *max = 2 * n;
+        *max = more;
     }
     return true;
 }
@@ -144,12 +147,15 @@ static size_t page_add(struct hub *hub, const struct range_keys *keys, uint64_t 
                        const struct changes *changes)
 {
     size_t bytes = 0;
-    if (!room_for((void **)&hub->numbers, &hub->numbers_max, changes->n, sizeof(*hub->numbers)) ||
-        !room_for((void **)&hub->events, &hub->events_max, hub->page.n + changes->n,
-                  sizeof(*hub->events))) {
+    if (!room_for((void **)&hub->numbers, &hub->numbers_max, changes->n, sizeof(*hub->numbers))) {
         return SIZE_MAX;
     }
-    size_t n = changes_find(changes, keys, hub->numbers);
+    const size_t n = changes_find(changes, keys, hub->numbers), all = hub->page.n + n;
+    if ((all > hub->events_max && all > EVENTS_KEPT_MAX && hub->options.admit != NULL &&
+         !hub->options.admit(hub->options.context, all * sizeof(*hub->events))) ||
+        !room_for((void **)&hub->events, &hub->events_max, all, sizeof(*hub->events))) {
+        return SIZE_MAX;
+    }
     for (size_t i = 0; i < n; i++) {
         struct watch_event event = event_of(changes->records[hub->numbers[i]]);
         if (event.revision > after) {
@@ -354,6 +360,11 @@ void hub_run(struct hub *hub)
         watcher_advance(hub, watcher);
     }
     page_free(hub);
+    if (hub->events_max > EVENTS_KEPT_MAX) {
+        free(hub->events);
+        hub->events = NULL;
+        hub->events_max = 0;
+    }
 }
 
 /* ---- The feed ---- */

@@ -95,6 +95,9 @@ struct hub_options {
      * hub_read_failed(). Copies the keys. */
     void (*read)(void *context, struct hub_reading *reading);
     void *context;
+    /* Whether a large page may take so much memory until the end of hub_run(). If not, its watchers wait. NULL: it
+     * always may. */
+    bool (*admit)(void *context, size_t bytes);
 };
 
 struct hub *hub_new(const struct hub_options *options); /* NULL: out of memory */

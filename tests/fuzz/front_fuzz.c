@@ -175,6 +175,7 @@ static void connection_closed(void *pointer)
     struct connection *connection = pointer;
 
     *connection->link = connection->next;
+    room_leave(&connection->intake.body);
     caller_forget(connection);
     repeated_field_forget(connection);
     free(connection);
@@ -241,6 +242,7 @@ static void turn(void)
     grpc_turn(&loop);
     mark_states();
     buffers_check(&loop);
+    rooms_turn(&loop);
 }
 
 /* The client is gone: the connection must follow, at the latest when it has idled. */
@@ -264,6 +266,9 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     signal(SIGPIPE, SIG_IGN);
     log_configure(LOG_LEVEL_ERROR, LOG_FORMAT_LOGFMT);
     memset(text, 't', sizeof(text));
+    const bool has_budget = rooms_shared_open(&server);
+    assert(has_budget);
+    rooms_open(&loop);
     h2o_config_init(&server.config);
     server.config.max_request_entity_size = BODY_BYTES_MAX;
     server.config.http1.req_timeout = 24 * 60 * 60 * 1000;

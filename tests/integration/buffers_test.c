@@ -208,7 +208,7 @@ static void an_etcd_write_whose_answer_has_no_room_is_not_called_refused(void **
     long status = 200;
 
     put_value(cluster);
-    int fd = ask_and_take_nothing(cluster, 2);
+    int fd = ask_and_take_nothing(cluster, 4);
     /* The node counts the answers that wait only from time to time. */
     for (unsigned round = 0; round < 200 && status == 200; round++) {
         for (unsigned i = 0; i < 20; i++) {

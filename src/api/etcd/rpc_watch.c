@@ -41,6 +41,9 @@ static bool answer_send(struct watches *watches, const struct etcd_watch_answer 
 
     proto_write_header(text, &header);
     watch_proto_answer(text, answer);
+    if (answer->events != NULL) {
+        grpc_message_add_blob(call, answer->events->blob);
+    }
     grpc_message_end(call);
     return true;
 }
@@ -90,7 +93,7 @@ static bool client_end(struct waiting_client *client, enum waiter_end end)
 static void stream_open(struct stream *stream, struct grpc_call *call)
 {
     static const struct watches_form form = {&watch_proto_events, has_room, answer_send,
-                                             stream_fail};
+                                             stream_fail, false};
     static const struct waiting_client_type type = {client_look, client_end};
 
     stream->call = call;

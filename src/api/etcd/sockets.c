@@ -68,12 +68,18 @@ static bool watch_send(struct watches *watches, const struct etcd_watch_answer *
 {
     struct text text = {0};
     const char *end = watch_json_answer(&text, watches->loop, answer);
+    const struct page_text *events = answer->events;
+    const h2o_iovec_t parts[] = {h2o_iovec_init(text.bytes, text.n),
+                                 events != NULL ? h2o_iovec_init(events->bytes, events->n)
+                                                : h2o_iovec_init("", 0),
+                                 h2o_iovec_init(end, strlen(end))};
 
-    if (answer->events != NULL && answer->events->n > 0) {
-        text_add(&text, answer->events->bytes, answer->events->n);
+    if (text.failed) {
+        websocket_end(STREAM_OF(watches)->socket);
+    } else {
+        websocket_send_parts(STREAM_OF(watches)->socket, parts, 3);
     }
-    text_add_string(&text, end);
-    text_send(STREAM_OF(watches), &text);
+    free(text.bytes);
     return true;
 }
 
@@ -164,7 +170,7 @@ static struct opener opener_of(h2o_req_t *req, struct loop *loop)
 static void stream_opened(void *own, struct websocket *socket, struct loop *loop)
 {
     static const struct watches_form watches = {&watch_json_events, watch_has_room, watch_send,
-                                                watch_fail};
+                                                watch_fail, true};
     static const struct renewals_form renewals = {renewal_has_room, renewal_send, renewal_fail};
     static const struct waiting_client_type client = {client_look, client_end};
     struct stream *stream = own;

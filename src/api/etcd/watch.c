@@ -188,7 +188,8 @@ static void stream_begin(struct stream *stream)
 
 void etcd_watch(h2o_req_t *req, struct loop *loop)
 {
-    static const struct watches_form form = {&watch_json_events, has_room, message_send, fail};
+    static const struct watches_form form = {&watch_json_events, has_room, message_send, fail,
+                                             false};
     static const struct waiter_type type = {
         .end = stream_end, .look = stream_look, .disposed = stream_disposed};
     struct arena arena = {.bytes_max = SIZE_MAX};

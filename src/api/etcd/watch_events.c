@@ -52,8 +52,9 @@ struct page_text *watch_events_text(const struct watch_filter *filter, struct wa
     if (found != NULL) {
         return found;
     }
+    (void)text_room(&text, page_text_bytes(page, filter->prev_kv ? previous : NULL));
     events_write(filter, page, previous, &next, SIZE_MAX, &text);
-    return page_text_new(has_all ? page : NULL, key, &text);
+    return page_text_new(filter->budget, has_all ? page : NULL, key, &text);
 }
 
 struct page_text *watch_events_part(const struct watch_filter *filter,
@@ -64,5 +65,5 @@ struct page_text *watch_events_part(const struct watch_filter *filter,
     struct text text = {0};
 
     events_write(filter, page, previous, next, bytes_max, &text);
-    return page_text_new(NULL, NULL, &text);
+    return page_text_new(filter->budget, NULL, NULL, &text);
 }

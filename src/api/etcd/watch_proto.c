@@ -105,7 +105,4 @@ void watch_proto_answer(struct text *text, const struct etcd_watch_answer *answe
         proto_put_string(text, 6, answer->cancel_reason);
     }
     proto_put_number(text, 7, answer->fragment);
-    if (answer->events != NULL && answer->events->n > 0) {
-        text_add(text, answer->events->bytes, answer->events->n);
-    }
 }

@@ -197,23 +197,31 @@ static bool watch_deny(struct watch *watch, int refusal)
     return true;
 }
 
-/* False: out of memory. */
-static bool fragments_make(struct watch *watch, const struct watch_page *page,
-                           const struct watch_event *previous)
+/* Returns the first text, with a reference. If there are more, all of them wait in `fragments`. NULL: out of
+ * memory. */
+static struct page_text *fragments_make(struct watch *watch, const struct watch_page *page,
+                                        const struct watch_event *previous)
 {
     struct watches *watches = watch->watches;
     struct page_text **end = &watches->fragments;
+    size_t next = 0;
 
-    for (size_t next = 0; next < page->n; end = &(*end)->next) {
+    do {
         *end = watch_events_part(&watch->filter, page, previous, &next, FRAGMENT_BYTES_MAX);
         if (*end == NULL) {
-            return false;
+            return NULL;
         }
+        end = &(*end)->next;
+    } while (next < page->n);
+    struct page_text *first = watches->fragments;
+    if (first->next == NULL) {
+        watches->fragments = NULL;
+        return first;
     }
     watches->fragments_id = watch->id;
     watches->fragments_before = page->events[0].revision - 1;
     watches->fragments_revision = page->revision;
-    return true;
+    return page_text_retain(first);
 }
 
 static void failed(struct subscriber *subscriber, int reason, uint64_t oldest);
@@ -237,10 +245,10 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
         watch->has_page = true;
         return;
     }
-    struct page_text *text = watch_events_text(&watch->filter, page, previous);
-    if (text == NULL || (watch->fragment && text->n > FRAGMENT_BYTES_MAX &&
-                         !fragments_make(watch, page, previous))) {
-        page_text_release(text);
+    struct page_text *text = watch->fragment && page_text_bytes(page, previous) > FRAGMENT_BYTES_MAX
+                                 ? fragments_make(watch, page, previous)
+                                 : watch_events_text(&watch->filter, page, previous);
+    if (text == NULL) {
         watches->form->fail(watches, ETCD_BUSY);
         return;
     }
@@ -284,11 +292,14 @@ static struct watch *watch_new(struct watches *watches, const struct etcd_watch_
         watch->id = create->watch_id;
         watch->filter = (struct watch_filter){
             .form = watches->form->events,
+            .budget = watches->loop->server->budget,
             .start = create->start_revision > 0 ? (uint64_t)create->start_revision : 0,
             .prev_kv = create->prev_kv,
             .no_puts = create->no_puts,
             .no_deletes = create->no_deletes};
         watch->subscriber.wants_previous = create->prev_kv;
+        watch->subscriber.text = create->fragment || watches->form->copies ? SUBSCRIBER_OWN_TEXT
+                                                                           : SUBSCRIBER_SHARED_TEXT;
         watch->subscriber.caller = watches->caller;
         watch->subscriber.rights = RIGHT_WATCH;
         watch->progress_notify = create->progress_notify;

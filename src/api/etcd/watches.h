@@ -44,6 +44,7 @@ struct watches_form {
     bool (*send)(struct watches *watches, const struct etcd_watch_answer *answer);
     /* Ends the stream. */
     void (*fail)(struct watches *watches, enum etcd_error error);
+    bool copies; /* `send` copies the events */
 };
 
 /* Part of a larger struct. */

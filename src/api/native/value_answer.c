@@ -9,9 +9,13 @@
  * libh2o asks for as many bytes as it can send, and they are written straight into its buffer. So a
  * client takes only as much of the loop's time as it reads bytes, and no other client waits for a
  * whole answer.
+ *
+ * A large value that finds no room in the memory budget is given back. The request waits, and then reads the key
+ * again.
  */
 #include "api/native/value_answer.h"
 
+#include "api/native/permit.h"
 #include "base/metrics.h"
 #include "http/buffers.h"
 #include "http/json_stream.h"
@@ -100,15 +104,78 @@ bool value_answer_admit(h2o_req_t *req, struct loop *loop, size_t bytes)
     return false;
 }
 
-static void send_raw(h2o_req_t *req, struct loop *loop, bool head,
+/* What a request has asked for. */
+struct asked {
+    struct uri_query query;
+    bool head;
+    const char *key;
+    size_t key_len;
+    struct room *room; /* It has waited for this; else NULL */
+};
+
+static void answer(h2o_req_t *req, struct loop *loop, const struct asked *asked, int status,
+                   const struct tiers_record *record);
+
+static void read_again(struct request *request, int status, const struct tiers_record *record)
+{
+    struct loop *loop = request->loop;
+
+    if (permit_key(request, RIGHT_READ)) {
+        const struct asked *asked = request->own;
+        answer(request_take(request), loop, asked, status, record);
+    } else if (status == 0) {
+        tiers_record_release(record);
+    }
+}
+
+static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+{
+    struct asked *asked = own;
+    struct request *request;
+
+    if (room == NULL) {
+        respond_no_room(req, loop);
+    } else if ((request = request_new(req, loop)) != NULL) {
+        asked->room = room;
+        request->own = asked;
+        request->key = asked->key;
+        request->key_len = asked->key_len;
+        request->read_replied = read_again;
+        request_read(request);
+    }
+}
+
+/* Counts an answer of this size. False: the record is released, and the request waits or was refused. */
+static bool room_find(h2o_req_t *req, struct loop *loop, const struct asked *asked,
+                      const struct tiers_record *record, size_t bytes)
+{
+    if (asked->room != NULL) {
+        buffers_count(loop, bytes);
+        room_leave(asked->room);
+        return true;
+    }
+    if (asked->head || bytes < BUFFERS_LARGE_BYTES || buffers_admit(loop, bytes)) {
+        return true;
+    }
+    tiers_record_release(record);
+    if (asked->query.revision != 0) { /* Its value has come from the history */
+        metrics_add(METRIC_REFUSED_BUSY, 1);
+        respond_no_room(req, loop);
+        return false;
+    }
+    room_await(req, loop, bytes, room_found,
+               memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*asked)), asked, sizeof(*asked)));
+    return false;
+}
+
+static void send_raw(h2o_req_t *req, struct loop *loop, const struct asked *asked,
                      const struct tiers_record *record)
 {
-    record_keep(req, record);
-    if (!head && !value_answer_admit(req, loop, record->value_len)) {
-        return;
+    if (room_find(req, loop, asked, record, record->value_len)) {
+        record_keep(req, record);
+        answer_begin(req, loop, record, H2O_STRLIT("application/octet-stream"));
+        respond_body(req, tiers_record_value(record), record->value_len, asked->head);
     }
-    answer_begin(req, loop, record, H2O_STRLIT("application/octet-stream"));
-    respond_body(req, tiers_record_value(record), record->value_len, head);
 }
 
 /* ---- JSON ---- */
@@ -179,8 +246,8 @@ struct large {
     h2o_timeout_entry_t turn_end;
     h2o_req_t *req;
     struct loop *loop;
-    struct pair pair;
-    bool head;
+    struct asked asked;
+    const struct tiers_record *record; /* NULL: it was given back */
     struct json_stream stream;
 };
 
@@ -189,7 +256,9 @@ static void large_disposed(void *pointer)
     struct large *large = pointer;
 
     h2o_timeout_unlink(&large->turn_end);
-    tiers_record_release(large->pair.record);
+    if (large->record != NULL) {
+        tiers_record_release(large->record);
+    }
 }
 
 /* Called when libh2o has room for more. Its buffer for HTTP/1.1 may end with the answer, although it
@@ -208,13 +277,16 @@ static void on_turn_end(h2o_timeout_entry_t *entry)
 {
     struct large *large = H2O_STRUCT_FROM_MEMBER(struct large, turn_end, entry);
     h2o_req_t *req = large->req;
-    bool key_is_escaped = open_stream(req, &large->pair, &large->stream);
+    const struct pair pair = {large->asked.key, large->asked.key_len, large->record};
+    bool key_is_escaped = open_stream(req, &pair, &large->stream);
 
-    if (!large->head && !value_answer_admit(req, large->loop, large->stream.left)) {
+    large->record = NULL;
+    if (!room_find(req, large->loop, &large->asked, pair.record, large->stream.left)) {
         return;
     }
-    begin_json(req, large->loop, large->pair.record, key_is_escaped, large->stream.is_base64);
-    if (large->head) {
+    large->record = pair.record;
+    begin_json(req, large->loop, pair.record, key_is_escaped, large->stream.is_base64);
+    if (large->asked.head) {
         respond_body(req, NULL, large->stream.left, true);
         return;
     }
@@ -224,12 +296,16 @@ static void on_turn_end(h2o_timeout_entry_t *entry)
     req->_ostr_top->start_pull(req->_ostr_top, answer_pull);
 }
 
-static void send_large(h2o_req_t *req, struct loop *loop, bool head, const struct pair *pair)
+static void send_large(h2o_req_t *req, struct loop *loop, const struct asked *asked,
+                       const struct tiers_record *record)
 {
     struct large *large = h2o_mem_alloc_shared(&req->pool, sizeof(*large), large_disposed);
 
-    *large = (struct large){
-        .turn_end = {.cb = on_turn_end}, .req = req, .loop = loop, .pair = *pair, .head = head};
+    *large = (struct large){.turn_end = {.cb = on_turn_end},
+                            .req = req,
+                            .loop = loop,
+                            .asked = *asked,
+                            .record = record};
     h2o_timeout_link(loop->context.loop, &loop->context.zero_timeout, &large->turn_end);
 }
 
@@ -249,31 +325,37 @@ struct row value_answer_row(const struct tiers_record *record)
                         .claims = tiers_record_claims(record)};
 }
 
+static void text_release(void *pointer)
+{
+    free(((struct text *)pointer)->bytes);
+}
+
 /* With everything that is known of the key. */
-static void send_row(h2o_req_t *req, struct loop *loop, bool head,
+static void send_row(h2o_req_t *req, struct loop *loop, const struct asked *asked,
                      const struct tiers_record *record)
 {
     const struct row row = value_answer_row(record);
-    struct text text = {0};
-    char *copy;
+    size_t value_bytes;
 
-    text_add(&text, "{", 1);
-    row_write(&text, &row);
-    text_add(&text, "}\n", 2);
-    if (text.failed || (!head && !value_answer_admit(req, loop, text.n))) {
-        if (text.failed) {
-            respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
-        }
-        free(text.bytes);
-        tiers_record_release(record);
+    if (!json_text_measure(row.value, row.value_len, &value_bytes)) {
+        value_bytes = row.value_len / 3 * 4;
+    }
+    if (!room_find(req, loop, asked, record, value_bytes)) {
         return;
     }
-    copy = h2o_mem_alloc_pool(&req->pool, text.n);
-    memcpy(copy, text.bytes, text.n);
-    free(text.bytes);
+    struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_release);
+    *text = (struct text){0};
+    text_add(text, "{", 1);
+    row_write(text, &row);
+    text_add(text, "}\n", 2);
+    if (text->failed) {
+        tiers_record_release(record);
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
+        return;
+    }
     answer_begin(req, loop, record, H2O_STRLIT("application/json"));
     tiers_record_release(record);
-    respond_body(req, copy, text.n, head);
+    respond_body(req, text->bytes, text->n, asked->head);
 }
 
 /* ---- Results ---- */
@@ -320,9 +402,10 @@ void value_answer_error(h2o_req_t *req, struct loop *loop, int status)
     }
 }
 
-void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
-                  const char *key, size_t key_len, int status, const struct tiers_record *record)
+static void answer(h2o_req_t *req, struct loop *loop, const struct asked *asked, int status,
+                   const struct tiers_record *record)
 {
+    struct asked unchanged;
     const uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
 
     if (status == 0 && !preferences_match_holds(req, revision)) {
@@ -333,17 +416,25 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *que
     }
     if (status == 0 && preferences_has(req, revision)) {
         req->res.status = 304; /* The same header fields as for 200, but no body */
-        head = true;
+        unchanged = *asked;
+        unchanged.head = true;
+        asked = &unchanged;
     }
     if (status != 0) {
         value_answer_error(req, loop, status);
-    } else if (query->meta) {
-        send_row(req, loop, head, record);
-    } else if (query->raw) {
-        send_raw(req, loop, head, record);
+    } else if (asked->query.meta) {
+        send_row(req, loop, asked, record);
+    } else if (asked->query.raw) {
+        send_raw(req, loop, asked, record);
     } else if (record->value_len < BUFFERS_LARGE_BYTES) {
-        send_small(req, loop, head, &(struct pair){key, key_len, record});
+        send_small(req, loop, asked->head, &(struct pair){asked->key, asked->key_len, record});
     } else {
-        send_large(req, loop, head, &(struct pair){key, key_len, record});
+        send_large(req, loop, asked, record);
     }
+}
+
+void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
+                  const char *key, size_t key_len, int status, const struct tiers_record *record)
+{
+    answer(req, loop, &(struct asked){*query, head, key, key_len, NULL}, status, record);
 }

@@ -20,7 +20,6 @@
 #include "front/forward.h"
 #include "front/request.h"
 #include "front/watching.h"
-#include "http/buffers.h"
 #include "http/parameters.h"
 #include "http/respond.h"
 
@@ -127,13 +126,17 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
 
 static void poll_answer(h2o_req_t *req, struct loop *loop, struct watch_page *page)
 {
-    struct page_text *text = watch_text_of(page, WATCH_POLL);
+    struct page_text *text = watch_text_of(loop->server->budget, page, WATCH_POLL);
 
-    if (text == NULL || (text->n >= BUFFERS_LARGE_BYTES && !buffers_admit(loop, text->n))) {
+    if (text == NULL) {
         respond_unavailable(req, loop, "busy", "there is no memory for the answer", OUTCOME_NONE);
-    } else {
-        respond_json(req, loop, 200, text->bytes, text->n);
+        return;
     }
+    respond_begin(req, loop, 200);
+    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
+                   H2O_STRLIT("application/json"));
+    respond_blob(req, loop, (h2o_iovec_t){0}, text->blob, (h2o_iovec_t){0},
+                 h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
     page_text_release(text);
 }
 
@@ -219,6 +222,7 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->keys.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
     poll->keys.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
     poll->after = after;
+    poll->waiter.subscriber.text = SUBSCRIBER_SHARED_TEXT;
     poll->waiter.subscriber.until_ms = permit_login_end_ms(req, loop);
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {

@@ -75,7 +75,7 @@ static void stream_end(struct waiter *waiter, enum waiter_end end)
 
 static void stream_page(struct stream *stream, struct watch_page *page, enum watch_form form)
 {
-    struct page_text *text = watch_text_of(page, form);
+    struct page_text *text = watch_text_of(stream->waiter.loop->server->budget, page, form);
 
     if (text == NULL) {
         stream->waiter.status = REPLICA_NO_MEMORY;
@@ -120,7 +120,9 @@ static void stream_deliver(struct waiter *waiter, struct watch_page *page)
 {
     struct stream *stream = (struct stream *)waiter;
 
-    if (stream->state != NULL) {
+    if (waiter->sending) { /* It has told its progress while the page waited for room */
+        subscriber_refuse(&waiter->subscriber, page);
+    } else if (stream->state != NULL) {
         rest_deliver(stream, page);
     } else {
         stream_page(stream, page, WATCH_STREAM);
@@ -177,6 +179,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
 {
     struct waiter *waiter = &stream->waiter;
 
+    waiter->subscriber.text = SUBSCRIBER_SHARED_TEXT;
     waiter->subscriber.until_ms = permit_login_end_ms(waiter->req, waiter->loop);
     if (!waiter_begin(waiter, &stream_type, keys, after, stream->wait_ms)) {
         return false;

@@ -68,7 +68,8 @@ static void stream_write(struct text *text, const struct watch_page *page, enum 
     }
 }
 
-struct page_text *watch_text_of(struct watch_page *page, enum watch_form form)
+struct page_text *watch_text_of(struct budget *budget, struct watch_page *page,
+                                enum watch_form form)
 {
     static const char forms[WATCH_FORMS];
     struct page_text *found = page_text_find(page, &forms[form]);
@@ -77,10 +78,11 @@ struct page_text *watch_text_of(struct watch_page *page, enum watch_form form)
     if (found != NULL) {
         return found;
     }
+    (void)text_room(&text, page_text_bytes(page, NULL));
     if (form == WATCH_POLL) {
         poll_write(&text, page);
     } else {
         stream_write(&text, page, form);
     }
-    return page_text_new(page, &forms[form], &text);
+    return page_text_new(budget, page, &forms[form], &text);
 }

@@ -14,6 +14,7 @@ enum watch_form {
 };
 
 /* With a reference for the caller. NULL: out of memory. */
-struct page_text *watch_text_of(struct watch_page *page, enum watch_form form);
+struct page_text *watch_text_of(struct budget *budget, struct watch_page *page,
+                                enum watch_form form);
 
 #endif

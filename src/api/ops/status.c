@@ -146,6 +146,17 @@ static void render_raft(struct metrics_text *text, const struct replica_status *
                        (double)status->elections);
 }
 
+static void render_budget(struct metrics_text *text, const struct budget *budget)
+{
+    metrics_render_one(text, "tierkv_buffers_bytes", "gauge", "Memory that requests hold",
+                       (double)budget_used(budget));
+    metrics_render_one(text, "tierkv_buffers_limit_bytes", "gauge", "The setting buffers_bytes_max",
+                       (double)budget_max(budget));
+    metrics_render_one(text, "tierkv_buffers_wanted_bytes", "gauge",
+                       "Memory that the first waiting request needs; 0 if none waits",
+                       (double)budget_wanted(budget));
+}
+
 static void render_history(struct metrics_text *text, const struct replica_status *status)
 {
     metrics_render_one(text, "tierkv_history_bytes", "gauge",
@@ -174,6 +185,7 @@ void metrics_endpoint(h2o_req_t *req, struct loop *loop)
     tls_metrics_render(loop->server->options.tls, &text);
     metrics_render_one(&text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
                        (double)atomic_load(&loop->server->waiters));
+    render_budget(&text, loop->server->budget);
     metrics_render_one(&text, "tierkv_log_lines_dropped_total", "counter",
                        "Log lines dropped because nothing read them in time",
                        (double)log_dropped());

@@ -1,5 +1,5 @@
 /* See early_redirect.h. Hands the request to the server's handler at once. The request is marked by
- * a body that has a length but no bytes, which no other request has. If this node becomes the
+ * a body that has a length but no bytes, as those that intake.c refuses. If this node becomes the
  * leader in between, it redirects the client to itself. Runs on the connection's loop. */
 #include "http/h2o/early_redirect.h"
 
@@ -33,28 +33,42 @@ static bool writes_keys(const h2o_req_t *req)
            path->len >= 4 && memcmp(path->base, "/key", 4) == 0;
 }
 
+h2o_req_t *early_request_find(const h2o_socket_t *socket)
+{
+    const struct connection *connection = socket->on_close.data;
+    h2o_context_t *context = &connection->loop->context;
+    struct search search = {.socket = socket};
+
+    context->globalconf->http1.callbacks.foreach_request(context, compare, &search);
+    return search.found;
+}
+
+void early_answer(h2o_req_t *req, size_t length)
+{
+    req->entity = h2o_iovec_init(NULL, length);
+    req->http1_is_persistent = 0; /* The client may send the body nevertheless */
+    linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
+    h2o_process_request(req);
+}
+
 bool early_redirect_send(h2o_socket_t *socket)
 {
     struct connection *connection = socket->on_close.data;
     struct loop *loop = connection->loop;
-    struct search search = {.socket = socket};
 
     loop_view_renew(loop);
     if (loop->view.role == REPLICA_LEADER || loop->view.leader_len == 0) {
         return false;
     }
-    loop->context.globalconf->http1.callbacks.foreach_request(&loop->context, compare, &search);
-    if (search.found == NULL || !writes_keys(search.found) || forward_wanted(search.found, loop)) {
+    h2o_req_t *req = early_request_find(socket);
+    if (req == NULL || !writes_keys(req) || forward_wanted(req, loop)) {
         return false;
     }
-    search.found->entity = h2o_iovec_init(NULL, SIZE_MAX);
-    search.found->http1_is_persistent = 0; /* The client may send the body nevertheless */
-    linger_prepare(connection);
-    h2o_process_request(search.found);
+    early_answer(req, SIZE_MAX);
     return true;
 }
 
 bool early_redirect_is_due(const h2o_req_t *req)
 {
-    return req->entity.base == NULL && req->entity.len > 0;
+    return req->entity.base == NULL && req->entity.len == SIZE_MAX;
 }

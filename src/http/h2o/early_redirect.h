@@ -19,5 +19,10 @@ bool early_redirect_send(h2o_socket_t *socket);
 /* Whether the request is to be redirected early. No endpoint may see it, because its body is
  * missing. */
 bool early_redirect_is_due(const h2o_req_t *req);
+/* The request that libh2o is reading from this socket, or NULL. */
+h2o_req_t *early_request_find(const h2o_socket_t *socket);
+/* Hands such a request to the server's handler, with a body of this length but without bytes. The connection
+ * closes after the answer. */
+void early_answer(h2o_req_t *req, size_t length);
 
 #endif

@@ -226,6 +226,10 @@ static void on_read(h2o_socket_t *socket, const char *error)
         return;
     }
     guard->past_preface = true;
+    if (preface_bytes > 0 && guard_body_greet(socket->data)) {
+        h2o_buffer_consume(&socket->input, preface_bytes);
+        preface_bytes = 0;
+    }
     for (;;) {
         struct harmless frames = find_harmless(socket, preface_bytes);
         if (frames.bytes > 0 && !input_parse(socket, &frames)) {
@@ -305,8 +309,9 @@ void h2o_socket_read_start(h2o_socket_t *sock, h2o_socket_cb cb)
     if (cb == atomic_load_explicit(&library_on_read, memory_order_relaxed)) {
         cb = on_read;
     }
-    struct tls_socket *tls = tls_socket_of(sock);
-    library.socket_read_start(sock, tls != NULL ? tls_socket_reader(tls, cb) : cb);
+    struct connection *connection = sock->on_close.data;
+    const bool is_served = connection != NULL && connection->handshake == NULL;
+    library.socket_read_start(sock, is_served ? intake_reader(connection, cb) : cb);
 }
 
 void h2o_socket_close(h2o_socket_t *socket)

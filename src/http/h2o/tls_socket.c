@@ -35,7 +35,7 @@ struct tls_socket {
     bool owes_byte;          /* tls_socket_send() has taken one byte more than it has said */
     const char *input_error; /* Why no more input comes; or NULL */
     size_t handshake_bytes, unasked_bytes;
-    h2o_socket_cb on_read, on_written;
+    h2o_socket_cb on_written;
     struct text unsent;
     size_t unsent_at;
     struct {
@@ -173,28 +173,27 @@ static void input_take(struct tls_socket *tls)
     }
 }
 
-static void on_readable(h2o_socket_t *socket, const char *error)
+void tls_socket_reader(h2o_socket_t *socket, const char *error)
 {
-    struct tls_socket *tls = tls_socket_of(socket);
+    struct connection *connection = socket->on_close.data;
+    struct tls_socket *tls = connection->tls;
     const size_t before = socket->input->size;
     if (error == NULL && tls->input_error == NULL) {
-        if (input_receive(tls, INPUT_BYTES)) {
+        const size_t allowance = intake_allowance(connection);
+        if (allowance == 0) {
+            return;
+        }
+        if (input_receive(tls, allowance < INPUT_BYTES ? allowance : INPUT_BYTES)) {
             input_take(tls);
         } else {
             tls->input_error = h2o_socket_error_closed;
         }
     }
     if (socket->input->size > before) {
-        tls->on_read(socket, NULL);
+        connection->intake.on_read(socket, NULL);
     } else if (error != NULL || tls->input_error != NULL) {
-        tls->on_read(socket, error != NULL ? error : tls->input_error);
+        connection->intake.on_read(socket, error != NULL ? error : tls->input_error);
     }
-}
-
-h2o_socket_cb tls_socket_reader(struct tls_socket *tls, h2o_socket_cb on_read)
-{
-    tls->on_read = on_read;
-    return on_readable;
 }
 
 /* ---- Writing ---- */

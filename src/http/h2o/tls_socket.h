@@ -44,8 +44,8 @@ static inline struct tls_socket *tls_socket_of(const h2o_socket_t *socket)
     return connection != NULL ? connection->tls : NULL;
 }
 
-/* Returns the callback to give to libh2o in place of `on_read`. */
-h2o_socket_cb tls_socket_reader(struct tls_socket *tls, h2o_socket_cb on_read);
+/* libh2o's callback for a readable socket. It decrypts, and calls the connection's reader: see intake.h. */
+void tls_socket_reader(h2o_socket_t *socket, const char *error);
 /* As h2o_socket_write(): the bytes must live until the callback. If the write is already over, returns a
  * callback that libh2o must be made to call, by a write of nothing. Else returns NULL. */
 h2o_socket_cb tls_socket_write(struct tls_socket *tls, const h2o_iovec_t *pieces, size_t n_pieces,

@@ -2,6 +2,7 @@
 #include "api/consul/naming/memo.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -13,16 +14,18 @@ struct memo {
     struct text key;
     uint64_t revision;
     uint64_t fingerprint; /* 0: not known */
-    struct text json;     /* Empty: not known */
+    struct blob *json;    /* NULL: not known */
 };
 
 static pthread_key_t thread_key;
 static bool has_thread_key;
+static _Atomic size_t kept_bytes; /* By all threads */
 
 static void memo_clear(struct memo *memo)
 {
     free(memo->key.bytes);
-    free(memo->json.bytes);
+    kept_bytes -= memo->json != NULL ? memo->json->bytes : 0;
+    blob_release(memo->json);
 }
 
 static void memos_free(void *memos)
@@ -107,18 +110,21 @@ uint64_t memo_fingerprint(const struct memo_question *question,
     return fingerprint;
 }
 
-struct text memo_answer(const struct memo_question *question, const struct naming_catalog *catalog,
-                        uint64_t revision, const char *datacenter)
+struct blob *memo_answer(const struct memo_question *question, const struct naming_catalog *catalog,
+                         uint64_t revision, const char *datacenter, struct account *account,
+                         size_t *ret_bytes)
 {
     struct memo *memo = memo_find(question, revision);
-    struct text json = {0};
-    if (memo != NULL && memo->json.n > 0) {
-        text_add(&json, memo->json.bytes, memo->json.n);
-        return json;
+    if (memo != NULL && memo->json != NULL) {
+        *ret_bytes = memo->json->bytes;
+        return blob_retain(memo->json);
     }
-    json = render_answer(catalog, &question->query, question->shape, datacenter);
-    if (memo != NULL && !json.failed && json.n <= MEMO_BYTES_MAX) {
-        text_add(&memo->json, json.bytes, json.n);
+    struct blob *json =
+        render_blob(catalog, &question->query, question->shape, datacenter, account, ret_bytes);
+    if (memo != NULL && json != NULL && json->bytes <= MEMO_BYTES_MAX &&
+        kept_bytes + json->bytes <= budget_max(account->budget) / 16) {
+        kept_bytes += json->bytes;
+        memo->json = blob_retain(json);
     }
     return json;
 }

@@ -3,7 +3,8 @@
  *
  * A filtered answer serves only the same user, as long as the grants stay.
  *
- * A thread keeps 16 answers of up to 1 MiB, until it ends. It must serve one registry only. */
+ * A thread keeps 16 answers of up to 1 MiB, until it ends. All threads together keep a 16th of the memory budget
+ * at most. A thread must serve one registry only. */
 #ifndef TIERKV_API_CONSUL_NAMING_MEMO_H
 #define TIERKV_API_CONSUL_NAMING_MEMO_H
 
@@ -18,11 +19,12 @@ struct memo_question {
     struct services_reader reader; /* Has the query's filter, if there is one */
 };
 
-/* As naming_fingerprint() and render_answer(). `catalog` and `revision` are the last that this thread has
+/* As naming_fingerprint() and render_blob(). `catalog` and `revision` are the last that this thread has
  * read from the registry. */
 uint64_t memo_fingerprint(const struct memo_question *question,
                           const struct naming_catalog *catalog, uint64_t revision);
-struct text memo_answer(const struct memo_question *question, const struct naming_catalog *catalog,
-                        uint64_t revision, const char *datacenter);
+struct blob *memo_answer(const struct memo_question *question, const struct naming_catalog *catalog,
+                         uint64_t revision, const char *datacenter, struct account *account,
+                         size_t *ret_bytes);
 
 #endif

@@ -7,13 +7,16 @@
 #include "api/consul/naming/memo.h"
 #include "api/consul/poll.h"
 #include "front/topics.h"
+#include "http/buffers.h"
 #include "http/parameters.h"
+#include "http/respond.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CONDITIONS_MAX 64 /* Of one kind */
+#define CONDITIONS_MAX   64         /* Of one kind */
+#define PRETTY_BYTES_MAX (1u << 20) /* As in answer.c */
 
 /* In the request's pool. */
 struct reading {
@@ -24,6 +27,8 @@ struct reading {
     const struct caller *caller;
     uint64_t fingerprint; /* Of what the client has */
     uint64_t sight;       /* Fingerprint of the services that it could read then */
+    struct room *room;    /* Its answer has waited for this; else NULL */
+    uint64_t index;       /* Of that answer */
 };
 
 /* Takes the catalog, then the grants: they are at least as new. The filter is valid until the loop next asks
@@ -50,18 +55,70 @@ static uint64_t sight_of(const struct reading *reading)
 /* ---- Answers ---- */
 
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
+                        const struct naming_catalog *catalog, uint64_t revision, uint64_t index);
+
+/* The catalog may have changed meanwhile. With an earlier index the client then only asks once more. */
+static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+{
+    struct reading *reading = own;
+    struct naming_catalog catalog;
+    if (room == NULL) {
+        respond_no_room(req, loop);
+        return;
+    }
+    reading->room = room;
+    const uint64_t revision = catalog_take(reading, &catalog);
+    answer_send(reading, req, loop, &catalog, revision, reading->index);
+    naming_catalog_free(&catalog);
+}
+
+static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
+{
+    if (json->bytes <= PRETTY_BYTES_MAX && query_has(req, "pretty")) {
+        struct text copy = {0};
+        for (size_t i = 0; i < json->n_parts; i++) {
+            text_add(&copy, json->parts[i].bytes, json->parts[i].n);
+        }
+        buffers_count(loop, copy.n);
+        answer_json(req, loop, &copy);
+        return;
+    }
+    respond_begin(req, loop, 200);
+    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
+                   H2O_STRLIT("application/json"));
+    respond_blob(req, loop, (h2o_iovec_t){0}, json, (h2o_iovec_t){0},
+                 h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
+}
+
+static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
                         const struct naming_catalog *catalog, uint64_t revision, uint64_t index)
 {
     struct form *form = &reading->form;
-    struct text json =
-        memo_answer(&reading->asked, catalog, revision, loop->server->options.datacenter);
+    struct account account = {.budget = loop->server->budget, .forces = reading->room != NULL};
+    size_t bytes;
+    struct blob *json = memo_answer(&reading->asked, catalog, revision,
+                                    loop->server->options.datacenter, &account, &bytes);
+    account_settle(&account);
+    if (reading->room != NULL) {
+        room_leave(reading->room);
+    }
+    const bool is_too_large = bytes > RENDER_BYTES_MAX || bytes > room_bytes_max(loop->server);
+    if (json == NULL && bytes > 0 && !is_too_large && reading->room == NULL) {
+        reading->index = index;
+        room_await(req, loop, bytes, room_found, reading);
+        return;
+    }
     answer_add_index(req, loop, index);
     if (reading->asked.query.filter != NULL) {
         answer_add_filtered(req);
     }
-    if (json.n > RENDER_BYTES_MAX) {
-        form_fail(form, 500, "The answer is too large: ask for one service or one node");
-    } else if (json.n == 0 && !json.failed) {
+    if (json == NULL) {
+        answer_text(req, loop, 500,
+                    is_too_large ? "The answer is too large: ask for one service or one node"
+                                 : "out of memory");
+        return;
+    }
+    if (bytes == 0) {
         form_fail(form, 404, "unknown service ID: %s", reading->asked.query.id);
     } else if (reading->asked.shape == RENDER_SERVICE) {
         const char *hash =
@@ -70,14 +127,11 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
                               "X-Consul-ContentHash", hash, strlen(hash));
     }
     if (form->status != 0) {
-        free(json.bytes);
         answer_text(req, loop, form->status, form->error);
-    } else if (!answer_has_room(loop, json.n)) {
-        free(json.bytes);
-        answer_busy(req, loop);
     } else {
-        answer_json(req, loop, &json);
+        json_send(req, loop, json);
     }
+    blob_release(json);
 }
 
 /* ---- Waiting ---- */

@@ -38,6 +38,9 @@ const char *render_verdict(const struct naming_catalog *catalog, const struct na
 
 struct page {
     struct text json;
+    struct blob *blob;   /* Takes the text part by part. NULL: it stays whole */
+    size_t passed_bytes; /* From `json` to the blob, or to nowhere once that has no room */
+    bool is_short;       /* The blob lacks a part */
     const struct naming_catalog *catalog;
     const struct naming_query *query;
     const char *datacenter;
@@ -89,9 +92,24 @@ static void put_details(struct page *page, const char *before, const struct nami
     put(page, *item->details != '\0' ? item->details : "{}");
 }
 
-static bool has_room(const struct page *page)
+static void part_pass(struct page *page)
 {
-    return !page->json.failed && page->json.n <= RENDER_BYTES_MAX;
+    page->passed_bytes += page->json.n;
+    if (page->is_short) {
+        page->json.n = 0;
+    } else {
+        page->is_short = !blob_add(page->blob, &page->json);
+    }
+}
+
+static bool has_room(struct page *page)
+{
+    if (page->blob != NULL && !page->json.failed && page->json.n > BLOB_PART_BYTES) {
+        const char last = page->json.bytes[--page->json.n]; /* For element_begin() */
+        part_pass(page);
+        text_add(&page->json, &last, 1);
+    }
+    return !page->json.failed && page->passed_bytes + page->json.n <= RENDER_BYTES_MAX;
 }
 
 /* `name` is that of a member; NULL in a list. */
@@ -287,28 +305,56 @@ static const struct {
     [RENDER_VERDICTS] = {"[", verdict_visit, "]"},
 };
 
+static void page_write(struct page *page, enum render_shape shape)
+{
+    const struct naming_query *query = page->query;
+    if (shape == RENDER_NODE || shape == RENDER_NODE_WITH_LIST) {
+        const struct naming_item *node =
+            naming_node_shown(page->catalog, query->filter, query->name);
+        if (node == NULL) {
+            put(page, "null");
+            return;
+        }
+        node_write(page, "{\"Node\":", node);
+        put(page, ",\"Services\":");
+    }
+    page->by_id = *shapes[shape].begin == '{';
+    page->names = shape == RENDER_NAMES ? json_object() : NULL;
+    put(page, shapes[shape].begin);
+    naming_select(page->catalog, query, shapes[shape].visit, page);
+    if (shape == RENDER_NAMES) {
+        names_write(page);
+    }
+    put(page, shapes[shape].end);
+}
+
 struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
                           enum render_shape shape, const char *datacenter)
 {
-    struct page page = {.catalog = catalog,
-                        .query = query,
-                        .datacenter = datacenter,
-                        .by_id = *shapes[shape].begin == '{',
-                        .names = shape == RENDER_NAMES ? json_object() : NULL};
-    if (shape == RENDER_NODE || shape == RENDER_NODE_WITH_LIST) {
-        const struct naming_item *node = naming_node_shown(catalog, query->filter, query->name);
-        if (node == NULL) {
-            put(&page, "null");
-            return page.json;
-        }
-        node_write(&page, "{\"Node\":", node);
-        put(&page, ",\"Services\":");
-    }
-    put(&page, shapes[shape].begin);
-    naming_select(catalog, query, shapes[shape].visit, &page);
-    if (shape == RENDER_NAMES) {
-        names_write(&page);
-    }
-    put(&page, shapes[shape].end);
+    struct page page = {.catalog = catalog, .query = query, .datacenter = datacenter};
+    page_write(&page, shape);
     return page.json;
+}
+
+struct blob *render_blob(const struct naming_catalog *catalog, const struct naming_query *query,
+                         enum render_shape shape, const char *datacenter, struct account *account,
+                         size_t *ret_bytes)
+{
+    struct page page = {
+        .blob = blob_new(account), .catalog = catalog, .query = query, .datacenter = datacenter};
+    *ret_bytes = 0;
+    if (page.blob == NULL) {
+        return NULL;
+    }
+    page_write(&page, shape);
+    const bool failed = page.json.failed;
+    part_pass(&page);
+    free(page.json.bytes);
+    *ret_bytes = failed ? 0 : page.passed_bytes;
+    if (page.is_short || page.passed_bytes > RENDER_BYTES_MAX) {
+        blob_release(page.blob);
+        return NULL;
+    }
+    blob_complete(page.blob);
+    return page.blob;
 }

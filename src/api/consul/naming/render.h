@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_NAMING_RENDER_H
 #define TIERKV_API_CONSUL_NAMING_RENDER_H
 
-#include "base/text.h"
+#include "base/blob.h"
 #include "naming/query.h"
 
 #define RENDER_BYTES_MAX (64u << 20)
@@ -25,6 +25,11 @@ enum render_shape {
 /* The caller frees the bytes. A text of more than RENDER_BYTES_MAX is not complete. */
 struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
                           enum render_shape shape, const char *datacenter);
+/* The same as a complete blob, whose size is *ret_bytes. NULL: the account has no room for that size, or it exceeds
+ * RENDER_BYTES_MAX. With a size of 0 the system is out of memory. */
+struct blob *render_blob(const struct naming_catalog *catalog, const struct naming_query *query,
+                         enum render_shape shape, const char *datacenter, struct account *account,
+                         size_t *ret_bytes);
 /* The name of the instance's worst status, or "maintenance". */
 const char *render_verdict(const struct naming_catalog *catalog, const struct naming_match *match);
 /* The enum naming_status with this name. False: there is none. */

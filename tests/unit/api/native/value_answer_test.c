@@ -191,12 +191,12 @@ static void a_value_that_the_client_has_is_not_sent_again(void **state)
 static void answers_that_nobody_takes_fill_the_room_for_answers(void **state)
 {
     struct fixture *f = start_with_long_values(state);
-    unsigned long before = metric(f, "tierkv_http_refused_total{reason=\"busy\"}");
+    unsigned long before = metric(f, "\ntierkv_buffers_waits_total");
     int fd = raw_connect(f->address);
     uint32_t stream = 1;
 
     assert_true(wire_http2_begin(fd, 0));
-    while (metric(f, "tierkv_http_refused_total{reason=\"busy\"}") == before && stream < 2 * 90) {
+    while (metric(f, "\ntierkv_buffers_waits_total") == before && stream < 2 * 90) {
         raw_http2_request(fd, stream, "GET", "/key/long");
         stream += 2;
         test_sleep_ms(5); /* What was admitted is forgotten at the next look at what is held */
