@@ -40,6 +40,10 @@
     X(METRIC_WATCHES, "tierkv_watch_requests_total", "Requests that waited for changes")           \
     X(METRIC_WATCHES_REFUSED, "tierkv_watch_refused_total",                                        \
       "Requests refused because too many waited for changes")                                      \
+    X(METRIC_RANGE_READINGS, "tierkv_range_readings_total",                                        \
+      "Lists and ranges that were read from the tiers")                                            \
+    X(METRIC_RANGES_SHARED, "tierkv_range_shared_total",                                           \
+      "Lists and ranges that were answered by the reading of another")                             \
     X(METRIC_WATCH_EVENTS, "tierkv_watch_events_total", "Changes sent to waiting clients")         \
     X(METRIC_WATCH_HISTORY_READS, "tierkv_watch_history_reads_total",                              \
       "Times that a waiting client read earlier changes from the history")                         \

@@ -9,6 +9,7 @@
 #include "base/metrics.h"
 #include "front/passwords.h"
 #include "front/request.h"
+#include "front/runner.h"
 #include "front/watching.h"
 #include "grpc/front.h"
 #include "http/buffers.h"
@@ -302,14 +303,17 @@ h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb cal
 
 static void round_of(struct loop *loop)
 {
-    h2o_evloop_run(loop->context.loop, watching_is_due(loop) || grpc_is_due(loop) ? 0
-                                       : rooms_wait(loop)                         ? ROOMS_MS
-                                                                                  : ROUND_MS_MAX);
+    h2o_evloop_run(loop->context.loop,
+                   watching_is_due(loop) || grpc_is_due(loop)
+                       ? 0
+                       : runners_sleep_ms(loop, rooms_wait(loop) ? ROOMS_MS : ROUND_MS_MAX));
     if (rooms_wait(loop)) {
         buffers_recount(loop);
         rooms_turn(loop);
     }
+    runners_prepare(loop);
     watching_turn(loop);
+    runners_turn(loop);
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
     request_expire(loop);
@@ -452,7 +456,7 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
             NULL ||
         (loop->reader_socket =
              loop_descriptor_watch(loop, tiers_reader_fd(loop->reader), on_reader)) == NULL ||
-        watching_open(loop) != 0) {
+        watching_open(loop) != 0 || !runners_open(loop)) {
         snprintf(error_text, error_text_size, "descriptors: %s", strerror(errno));
         goto fail;
     }
@@ -481,6 +485,7 @@ int loop_start(struct loop *loop)
 void loop_close(struct loop *loop)
 {
     stop_listening(loop);
+    runners_close(loop);
     watching_close(loop);
     if (loop->inbox_socket != NULL) {
         h2o_socket_close(loop->inbox_socket);

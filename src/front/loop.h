@@ -39,6 +39,7 @@ struct http_server {
         _Atomic size_t held_bytes;   /* By the connections of all loops */
         _Atomic uint64_t refused_ms; /* When an answer last found no room */
     } buffers;
+    _Atomic size_t kept_bytes; /* For shared_ranges.c */
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: watching.h */
     pthread_mutex_t watching_mutex;
@@ -144,6 +145,7 @@ struct loop {
         size_t n_waiting;             /* For their turn */
         uint64_t failure_warned_ms, flood_warned_ms;
     } handshakes;
+    struct runners *runners;
     struct watching *watching;  /* Requests that wait for changes */
     struct grpc_front *grpc;    /* NULL: there is no listener for it */
     struct request *spare;      /* For the next GET: most need one only for a moment */

@@ -54,7 +54,20 @@ static void request_list(struct request *request)
     loop->waiting_newest = request;
 }
 
-static void request_release(struct request *request)
+void request_restart(struct request *request)
+{
+    request_unlist(request);
+    request->no_timeout = false;
+    request->began_us = clock_now_us();
+    request_list(request);
+}
+
+void request_retain(struct request *request)
+{
+    request->references++;
+}
+
+void request_release(struct request *request)
 {
     assert(request->references > 0);
     if (--request->references > 0) {

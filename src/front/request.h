@@ -47,9 +47,9 @@ struct request {
     /* Takes the result of request_read(), and the reference to the record. NULL: the API's
      * answer_read does. */
     void (*read_replied)(struct request *request, int status, const struct tiers_record *record);
-    uint64_t oldest; /* The revision with which the history begins */
-    size_t fence;    /* Of a write: see api/native/change.h */
-    void *own;       /* For the endpoint; in the request's pool */
+    uint64_t oldest;       /* The revision with which the history begins */
+    struct runner *runner; /* That works for it, or did so last */
+    void *own;             /* For the endpoint; in the request's pool */
     /* The client has gone away. `own` is still valid. May be NULL */
     void (*vanished)(struct request *request);
 };
@@ -90,6 +90,12 @@ struct request *request_new_call(struct loop *loop, void (*refused)(struct reque
                                  int *ret_status);
 /* The caller is gone. It may still wait. */
 void request_leave(struct request *request);
+
+/* Its timeout begins anew. */
+void request_restart(struct request *request);
+/* Take and give back a reference. */
+void request_retain(struct request *request);
+void request_release(struct request *request);
 
 /* Something else than an operation or a read is under way for it, or has ended. */
 void request_hold(struct request *request);

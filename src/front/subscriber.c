@@ -9,6 +9,9 @@
 
 #include <stdlib.h>
 
+/* How long a client may know a later revision than this node has applied. */
+#define AHEAD_MS_MAX 3000
+
 static struct hub *hub_of(const struct subscriber *subscriber)
 {
     return subscriber->loop->watching->hub;
@@ -166,6 +169,23 @@ bool subscriber_has_seen(const struct subscriber *subscriber, uint64_t revision)
 
     return watcher_position(hub_of(subscriber), &subscriber->watcher, &current) >= revision ||
            current;
+}
+
+bool subscriber_is_ahead(const struct subscriber *subscriber, uint64_t now_ms, uint64_t *since_ms)
+{
+    if (subscriber_revision(subscriber) <= subscriber_applied(subscriber->loop)) {
+        *since_ms = 0;
+        return false;
+    }
+    *since_ms = *since_ms == 0 ? now_ms : *since_ms;
+    return now_ms - *since_ms >= AHEAD_MS_MAX;
+}
+
+bool subscriber_is_over(const struct subscriber *subscriber, uint64_t until_ms, uint64_t now_ms)
+{
+    return now_ms >= until_ms &&
+           (subscriber_has_seen(subscriber, UINT64_MAX) ||
+            now_ms - until_ms >= subscriber->loop->server->options.request_timeout_ms);
 }
 
 uint64_t subscriber_applied(const struct loop *loop)

@@ -63,6 +63,13 @@ void subscriber_refuse(struct subscriber *subscriber, const struct watch_page *p
 uint64_t subscriber_revision(const struct subscriber *subscriber);
 /* Whether it has seen everything up to that revision, which a catch_up has told. */
 bool subscriber_has_seen(const struct subscriber *subscriber, uint64_t revision);
+/* Whether this node has lacked its revision for some seconds. Then the node lags behind the one that the client
+ * asked before. Or the revision is from another cluster, or from before the state was restored. *since_ms is 0
+ * while the node has the revision. Otherwise the time of a wait is not over: an empty answer would send the
+ * client back again and again. */
+bool subscriber_is_ahead(const struct subscriber *subscriber, uint64_t now_ms, uint64_t *since_ms);
+/* Whether a wait until then is over. It first gets what has changed before. */
+bool subscriber_is_over(const struct subscriber *subscriber, uint64_t until_ms, uint64_t now_ms);
 /* What this node has applied. */
 uint64_t subscriber_applied(const struct loop *loop);
 

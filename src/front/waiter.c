@@ -5,13 +5,8 @@
 #include "base/metrics.h"
 #include "http/respond.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
-
-/* How long a client may know a later revision than this node has applied. */
-#define AHEAD_MS_MAX 3000
 
 static void waiter_forget(struct waiter *waiter)
 {
@@ -162,41 +157,6 @@ void waiter_sent(struct waiter *waiter)
 
 /* ---- The looks of the loop ---- */
 
-/* Whether the client of an HTTP/1 request has ended its side of the connection, or all of it. */
-static bool is_gone(const struct waiter *waiter)
-{
-    struct tcp_info info = {0};
-    socklen_t size = sizeof(info);
-
-    return waiter->req->version < 0x200 &&
-           getsockopt(h2o_socket_get_fd(waiter->connection->socket), IPPROTO_TCP, TCP_INFO, &info,
-                      &size) == 0 &&
-           info.tcpi_state != TCP_ESTABLISHED;
-}
-
-/* Whether its time is over. It may yet get what has changed before. */
-static bool is_over(const struct waiter *waiter, uint64_t now)
-{
-    uint64_t until = waiter->client.until_ms;
-
-    return now >= until &&
-           (!waiter->watches || subscriber_has_seen(&waiter->subscriber, UINT64_MAX) ||
-            now - until >= waiter->loop->server->options.request_timeout_ms);
-}
-
-/* Whether this node still lacks the waiter's revision. Then the node lags behind the one that the client
- * asked before. Or the revision is from another cluster, or from before the state was restored. Until that
- * is clear, the waiter's time is not over: an empty answer would send the client back again and again. */
-static bool is_ahead(struct waiter *waiter, uint64_t now)
-{
-    if (!waiter->watches || waiter_revision(waiter) <= subscriber_applied(waiter->loop)) {
-        waiter->ahead_ms = 0;
-        return false;
-    }
-    waiter->ahead_ms = waiter->ahead_ms == 0 ? now : waiter->ahead_ms;
-    return now - waiter->ahead_ms >= AHEAD_MS_MAX;
-}
-
 static void look(struct waiting_client *client, uint64_t now)
 {
     struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
@@ -208,7 +168,7 @@ static void look(struct waiting_client *client, uint64_t now)
         failed(&waiter->subscriber, refusal, 0);
         return;
     }
-    if (is_gone(waiter)) {
+    if (request_client_is_gone(waiter->req)) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
         waiter->req->http1_is_persistent = 0;
         if (!waiter->sending) {
@@ -216,11 +176,14 @@ static void look(struct waiting_client *client, uint64_t now)
             return;
         }
         shutdown(h2o_socket_get_fd(waiter->connection->socket), SHUT_RDWR);
-    } else if (!waiter->sending && is_ahead(waiter, now)) {
+    } else if (!waiter->sending && waiter->watches &&
+               subscriber_is_ahead(&waiter->subscriber, now, &waiter->ahead_ms)) {
         bool leads = replica_is_leader(waiter->loop->server->options.replica);
         waiter->type->end(waiter, leads ? WAITER_COMPACTED : WAITER_AHEAD);
         return;
-    } else if (waiter->ahead_ms == 0 && !waiter->sending && is_over(waiter, now)) {
+    } else if (waiter->ahead_ms == 0 && !waiter->sending &&
+               (waiter->watches ? subscriber_is_over(&waiter->subscriber, client->until_ms, now)
+                                : now >= client->until_ms)) {
         waiter->type->end(waiter, WAITER_TIME_OVER);
         return;
     }
@@ -248,7 +211,7 @@ bool waiter_begin(struct waiter *waiter, const struct waiter_type *type,
     static const struct subscriber_type subscriber_type = {delivered, failed};
 
     waiter->type = type;
-    waiter->subscriber.caller = waiter->filters ? NULL : caller_of(waiter->req);
+    waiter->subscriber.caller = caller_of(waiter->req);
     waiter->subscriber.rights = RIGHT_WATCH;
     if (!subscriber_add(&waiter->subscriber, waiter->loop, &subscriber_type, keys, after)) {
         respond_unavailable(waiter_take(waiter), waiter->loop, "out_of_memory", "out of memory",

@@ -38,8 +38,6 @@ struct waiter {
     uint64_t ahead_ms; /* Since when this node lacks its revision; 0: it does not */
     bool counts;       /* For watches_max */
     bool watches;      /* `subscriber` gets changes */
-    bool
-        filters; /* Set before waiter_begin(): the endpoint itself leaves out what the caller may not see */
     bool sending;      /* A part of a stream is on its way */
     size_t part_bytes; /* Of that part. Its text counts in the budget itself */
     uint64_t oldest;   /* See WAITER_COMPACTED; 0: not known */

@@ -34,7 +34,7 @@ static void call_message(struct grpc_call *call, const void *bytes, size_t n)
     const char kind = n > 0 ? *(const char *)bytes : 's';
     struct watch_request request;
 
-    watch_proto_read(&(struct proto_reader){0}, (struct etcd_bytes){bytes, n}, &request);
+    watch_proto_read(&(struct proto_reader){0}, (struct kv_bytes){bytes, n}, &request);
     text_add(grpc_message_begin(call), bytes, n);
     if (kind == 'w' && call->method->unary) {
         return; /* The message stays unfinished */

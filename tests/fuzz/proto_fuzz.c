@@ -9,7 +9,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void range_write(struct text *text, const struct etcd_range *range)
+static void range_write(struct text *text, const struct kv_range *range)
 {
     proto_put_bytes(text, 1, range->key);
     proto_put_bytes(text, 2, range->range_end);
@@ -26,7 +26,7 @@ static void range_write(struct text *text, const struct etcd_range *range)
     proto_put_number(text, 13, (uint64_t)range->max_create_revision);
 }
 
-static void put_write(struct text *text, const struct etcd_put *put)
+static void put_write(struct text *text, const struct kv_put *put)
 {
     proto_put_bytes(text, 1, put->key);
     proto_put_bytes(text, 2, put->value);
@@ -36,26 +36,26 @@ static void put_write(struct text *text, const struct etcd_put *put)
     proto_put_number(text, 6, put->ignore_lease);
 }
 
-static void delete_range_write(struct text *text, const struct etcd_delete_range *delete_range)
+static void delete_range_write(struct text *text, const struct kv_delete *delete_range)
 {
     proto_put_bytes(text, 1, delete_range->key);
     proto_put_bytes(text, 2, delete_range->range_end);
     proto_put_number(text, 3, delete_range->prev_kv);
 }
 
-static void txn_write(struct text *text, const struct etcd_txn *txn);
+static void txn_write(struct text *text, const struct kv_branch *txn);
 
-static void ops_write(struct text *text, unsigned field, const struct etcd_ops *ops)
+static void ops_write(struct text *text, unsigned field, const struct kv_ops *ops)
 {
     for (size_t i = 0; i < ops->n; i++) {
-        const struct etcd_op *op = &ops->ops[i];
+        const struct kv_op *op = &ops->ops[i];
         size_t outer = proto_begin(text, field);
         size_t inner = proto_begin(text, (unsigned)op->type + 1);
-        if (op->type == ETCD_RANGE) {
+        if (op->type == KV_RANGE) {
             range_write(text, &op->range);
-        } else if (op->type == ETCD_PUT) {
+        } else if (op->type == KV_PUT) {
             put_write(text, &op->put);
-        } else if (op->type == ETCD_TXN) {
+        } else if (op->type == KV_BRANCH) {
             txn_write(text, &op->txn);
         } else {
             delete_range_write(text, &op->delete_range);
@@ -65,10 +65,10 @@ static void ops_write(struct text *text, unsigned field, const struct etcd_ops *
     }
 }
 
-static void txn_write(struct text *text, const struct etcd_txn *txn)
+static void txn_write(struct text *text, const struct kv_branch *txn)
 {
     for (size_t i = 0; i < txn->n_compares; i++) {
-        const struct etcd_compare *compare = &txn->compares[i];
+        const struct kv_compare *compare = &txn->compares[i];
         size_t begin = proto_begin(text, 1);
         proto_put_number(text, 1, compare->result);
         proto_put_number(text, 2, compare->target);
@@ -105,12 +105,11 @@ static void auth_write(struct text *text, const struct etcd_auth *auth)
 }
 
 /* AUTH_VERBS_N stands for a transaction. False: the bytes are refused. */
-static bool read_and_write(enum etcd_auth_verb verb, struct etcd_bytes message,
-                           struct text *ret_text)
+static bool read_and_write(enum etcd_auth_verb verb, struct kv_bytes message, struct text *ret_text)
 {
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct arena arena = {0};
     struct proto_reader reader = {.arena = &arena};
-    struct etcd_txn txn = {0};
+    struct kv_branch txn = {0};
     struct etcd_auth auth = {.verb = verb};
 
     if (verb == AUTH_VERBS_N) {
@@ -127,12 +126,12 @@ static bool read_and_write(enum etcd_auth_verb verb, struct etcd_bytes message,
     return reader.code == 0;
 }
 
-static void message_try(enum etcd_auth_verb verb, struct etcd_bytes message)
+static void message_try(enum etcd_auth_verb verb, struct kv_bytes message)
 {
     struct text first = {0}, second = {0};
 
     if (read_and_write(verb, message, &first)) {
-        bool again = read_and_write(verb, (struct etcd_bytes){first.bytes, first.n}, &second);
+        bool again = read_and_write(verb, (struct kv_bytes){first.bytes, first.n}, &second);
         assert(again && first.n == second.n &&
                (first.n == 0 || memcmp(first.bytes, second.bytes, first.n) == 0));
     }
@@ -143,7 +142,7 @@ static void message_try(enum etcd_auth_verb verb, struct etcd_bytes message)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     for (unsigned verb = 0; verb <= AUTH_VERBS_N; verb++) {
-        message_try((enum etcd_auth_verb)verb, (struct etcd_bytes){(const char *)data, size});
+        message_try((enum etcd_auth_verb)verb, (struct kv_bytes){(const char *)data, size});
     }
     return 0;
 }

@@ -11,8 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PRETTY_BYTES_MAX (1u << 20) /* Nobody reads longer answers by eye */
-
 static bool is_head(const h2o_req_t *req)
 {
     return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));

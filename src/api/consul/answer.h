@@ -8,6 +8,8 @@
 
 #include <jansson.h>
 
+#define PRETTY_BYTES_MAX (1u << 20) /* Nobody reads longer answers by eye */
+
 /* Sends an error; the text is copied. "" sends no body. */
 void answer_text(h2o_req_t *req, struct loop *loop, int status, const char *text);
 void answer_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);

@@ -3,17 +3,16 @@
 #define TIERKV_API_CONSUL_ENTRY_H
 
 #include "base/text.h"
-#include "tiers/tiers.h"
+#include "kv/rows.h"
 
-/* Borrows the record's bytes. */
-struct tiers_row entry_of_record(const struct tiers_record *record);
-/* Whether no session has ever held the key. */
-bool entry_is_data(const struct tiers_record *record);
-/* The order of keys, as memcmp tells it. */
-int entry_keys_compare(const void *a, size_t a_len, const void *b, size_t b_len);
+/* Whether the key exists, and no session has ever held it. */
+static inline bool entry_is_data(const struct kv_row *row)
+{
+    return row->mod_revision != 0 && row->claims.lock_index == 0;
+}
 
-/* `value` NULL: the entry says null, as it does for an empty value. */
-void entry_write(struct text *json, const struct tiers_row *entry);
+/* An empty value is null. */
+void entry_write(struct text *json, const struct kv_row *row);
 /* Writes a key with its quotes. Bytes that are not UTF-8 become U+FFFD, as in Consul. */
 void entry_write_key(struct text *json, const char *key, size_t key_len);
 

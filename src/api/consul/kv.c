@@ -2,17 +2,17 @@
 #include "api/consul/kv.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/call.h"
 #include "api/consul/entry.h"
-#include "api/consul/poll.h"
 #include "http/respond.h"
 
 #include <stdio.h>
 #include <string.h>
 
+/* In the request's pool. */
 struct get {
-    struct poll poll; /* First */
-    bool raw;
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    struct runner runner; /* First */
+    uint64_t index;
 };
 
 static void record_release(void *pointer)
@@ -35,7 +35,7 @@ static void raw_send(h2o_req_t *req, struct loop *loop, const struct tiers_recor
 
 static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
-    const struct tiers_row entry = entry_of_record(record);
+    const struct kv_row entry = row_of_record(record);
     struct text json = {0};
 
     text_add_string(&json, "[");
@@ -45,98 +45,45 @@ static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_rec
     answer_json(req, loop, &json);
 }
 
-static void found(struct request *request, const struct tiers_record *record)
+static void found(struct runner *runner)
 {
-    const struct get *get = request->own;
-    struct loop *loop = request->loop;
-    h2o_req_t *req = request_take(request);
+    const struct get *get = (struct get *)runner;
+    struct kv_call *call = &runner->call;
+    const struct tiers_record *record = call->record;
+    struct loop *loop = runner->loop;
 
-    if (!answer_has_room(loop, record->value_len)) {
-        tiers_record_release(record);
+    if (consul_call_failed(runner)) {
+        return;
+    }
+    h2o_req_t *req = request_take(runner->request);
+    if (record != NULL && !answer_has_room(loop, record->value_len)) {
         answer_busy(req, loop);
         return;
     }
     /* Clients use the index of one key for a later cas. */
-    uint64_t revision = tiers_record_meta(record)->mod_revision;
     answer_add_index(req, loop,
-                     revision > get->poll.options.index ? revision
-                                                        : poll_index(&get->poll, revision));
-    if (get->raw) {
-        raw_send(req, loop, record);
+                     call->is_over    ? get->index
+                     : record != NULL ? tiers_record_meta(record)->mod_revision
+                                      : call->revision);
+    call->record = NULL;
+    if (record == NULL) {
+        answer_text(req, loop, 404, "");
     } else {
-        entry_send(req, loop, record);
+        (query_has(req, "raw") ? raw_send : entry_send)(req, loop, record);
     }
 }
 
-static void absent(struct request *request)
+void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 {
-    const struct get *get = request->own;
-    struct loop *loop = request->loop;
-    h2o_req_t *req = request_take(request);
+    struct query_read options;
+    struct get *get;
 
-    answer_add_index(req, loop, poll_index(&get->poll, get->poll.applied));
-    answer_text(req, loop, 404, "");
-}
-
-static void present(struct request *request, const struct tiers_record *record)
-{
-    const struct poll *poll = request->own;
-    uint64_t index = poll->options.index, revision = tiers_record_meta(record)->mod_revision;
-
-    if (poll->is_last || index == 0 || revision > index) {
-        found(request, record);
-    } else {
-        tiers_record_release(record);
-        /* Any index but the key's own may be that of a write which a restore has lost. The history tells. */
-        poll_wait(request, index == revision && index < poll->applied ? poll->applied : index);
+    if (query_read_options(req, loop, &options) &&
+        (get = consul_call_new(req, loop, &options, sizeof(*get), found)) != NULL) {
+        get->index = options.index;
+        kv_get(&get->runner.call, (struct kv_bytes){key.base, key.len}, 0);
+        consul_call_run(&get->runner, &options);
     }
-}
-
-static void read_replied(struct request *request, int status, const struct tiers_record *record)
-{
-    const struct poll *poll = request->own;
-
-    if (!poll_may(request)) {
-        if (status == 0) {
-            tiers_record_release(record);
-        }
-    } else if (status == 0) {
-        present(request, record);
-    } else if (status != TIERS_NOT_FOUND) {
-        struct loop *loop = request->loop;
-        answer_tiers_error(request_take(request), loop, status);
-    } else if (poll->is_last || poll->options.index == 0) {
-        absent(request);
-    } else { /* It may have been deleted after that index */
-        poll_wait(request, poll->options.index);
-    }
-}
-
-static void get_read(struct request *request)
-{
-    const struct get *get = request->own;
-
-    request->key = (const char *)get->poll.keys.from;
-    request->key_len = get->poll.keys.from_len;
-    request->read_replied = read_replied;
-    request_read(request);
-}
-
-void kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
-{
-    struct get *get = h2o_mem_alloc_pool(&req->pool, sizeof(*get));
-
-    memset(get, 0, sizeof(*get));
-    get->raw = query_has(req, "raw");
-    get->poll.read = get_read;
-    get->poll.reads_first = true;
-    get->poll.scope = scope_key(key.base, key.len);
-    get->poll.keys = (struct range_keys){
-        .from = (unsigned char *)key.base,
-        .from_len = key.len,
-        .to = get->end,
-        .to_len = range_key_end(key.base, key.len, TIERS_KEY_BYTES_MAX, get->end)};
-    poll_begin(req, loop, &get->poll);
 }
 
 /* ---- All methods ---- */
@@ -183,6 +130,9 @@ void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t len
     } else if (decoded == 0 && !lists && !(deletes && query_has(req, "recurse"))) {
         answer_text(req, loop, 400, "Missing key name");
     } else {
-        (lists ? kv_list : gets ? kv_get : deletes ? kv_delete : kv_put)(req, loop, key);
+        (lists     ? consul_kv_list
+         : gets    ? consul_kv_get
+         : deletes ? consul_kv_delete
+                   : consul_kv_put)(req, loop, key);
     }
 }

@@ -9,9 +9,9 @@ void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t len
 
 /* For kv.c: the parts for reading one key, for reading many, and for changes. The key is decoded and lives in
  * the request's pool. */
-void kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
-void kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix);
-void kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
-void kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
+void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
+void consul_kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix);
+void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
+void consul_kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
 
 #endif

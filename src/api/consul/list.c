@@ -1,79 +1,75 @@
 /* GET /v1/kv/PREFIX?recurse and ?keys: see kv.h.
  *
- * If a tree is not exact, its index is that of its first page. A client that waits for more then sees whatever it
+ * If a page is not exact, its index is that of its first part. A client that waits for more then sees whatever it
  * has missed. */
 #include "api/consul/answer.h"
+#include "api/consul/call.h"
 #include "api/consul/entry.h"
 #include "api/consul/kv.h"
-#include "api/consul/poll.h"
-#include "api/consul/tree.h"
 
+/* In the request's pool. */
 struct list {
-    struct poll poll; /* First */
-    struct tree *tree;
+    struct runner runner; /* First */
+    uint64_t index;
+    bool may_be_empty; /* Otherwise there is no list without keys */
 };
 
-static void rows_write(const struct tree *tree, struct text *json)
+static void row_encode(struct text *json, const struct kv_row *row, bool is_first)
 {
-    text_add_string(json, "[");
-    for (size_t i = 0; i < tree->n; i++) {
-        const struct tiers_row *row = &tree->rows[i];
-        if (i > 0 && tree_name_repeats(tree, row - 1, row)) {
-            continue;
-        }
-        text_add_string(json, i > 0 ? "," : "");
-        if (tree->values) {
-            entry_write(json, row);
-        } else {
-            entry_write_key(json, row->key, tree_name_length(tree, row));
-        }
-    }
-    text_add_string(json, "]");
+    text_add_string(json, is_first ? "" : ",");
+    entry_write(json, row);
 }
 
-static void list_answer(struct request *request)
+static void key_encode(struct text *json, const struct kv_row *row, bool is_first)
 {
-    if (!poll_may(request)) {
+    text_add_string(json, is_first ? "" : ",");
+    entry_write_key(json, row->key.at, row->key.n);
+}
+
+static void list_answer(struct runner *runner)
+{
+    const struct list *list = (struct list *)runner;
+    const struct kv_call *call = &runner->call;
+    h2o_req_t *req = runner->request->req;
+
+    if (consul_call_failed(runner)) {
         return;
     }
-    const struct list *list = request->own;
-    struct tree *tree = list->tree;
-    struct loop *loop = request->loop;
-    h2o_req_t *req = request_take(request);
-    struct text json = {0};
-
-    answer_add_index(req, loop, poll_index(&list->poll, tree->revision));
-    if (!caller_has(loop, caller_of(req), RIGHT_READ, list->poll.scope)) {
+    answer_add_index(req, runner->loop, call->is_over ? list->index : call->page.revision);
+    if (call->page.may_hide) {
         answer_add_filtered(req);
     }
-    if (tree->n == 0 && (tree->values || tree->keys.from_len > 0)) {
-        answer_text(req, loop, 404, "");
+    if (call->page.n == 0 && !list->may_be_empty) {
+        answer_text(request_take(runner->request), runner->loop, 404, "");
+    } else {
+        consul_call_answer(runner, "[", blob_retain(call->page.blob), "]");
+    }
+}
+
+void consul_kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
+{
+    const bool keys_only = query_has(req, "keys");
+    h2o_iovec_t separator = {0};
+    struct query_read options;
+    struct list *list;
+
+    if (!query_read_options(req, loop, &options) ||
+        (list = consul_call_new(req, loop, &options, sizeof(*list), list_answer)) == NULL) {
         return;
     }
-    rows_write(tree, &json);
-    tree_clear(tree);
-    answer_json(req, loop, &json);
-}
-
-static void list_read(struct request *request)
-{
-    const struct list *list = request->own;
-
-    tree_read(list->tree, request);
-}
-
-void kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
-{
-    struct list *list = h2o_mem_alloc_pool(&req->pool, sizeof(*list));
-    struct tree *tree = tree_new(req, loop, prefix);
-
-    tree->done = list_answer;
-    tree->values = !query_has(req, "keys");
-    if (!tree->values) { /* Old clients spell it wrong */
-        tree->separator = query_value(req, query_has(req, "separator") ? "separator" : "seperator");
+    if (keys_only) { /* Old clients spell it wrong */
+        separator = query_value(req, query_has(req, "separator") ? "separator" : "seperator");
     }
-    *list = (struct list){
-        .poll = {.keys = tree->keys, .scope = sight_scope(&tree->keys), .read = list_read},
-        .tree = tree};
-    poll_begin(req, loop, &list->poll);
+    list->index = options.index;
+    list->may_be_empty = keys_only && prefix.len == 0;
+    kv_range(&list->runner.call,
+             &(struct kv_range){
+                 .key = {prefix.base, prefix.len}, .is_prefix = true, .keys_only = keys_only},
+             &(struct kv_list){.encode = keys_only ? key_encode : row_encode,
+                               .separator = {separator.base, separator.len},
+                               .bytes_max = CONSUL_ANSWER_BYTES_MAX,
+                               .skips_hidden = true,
+                               .allows_blind = true,
+                               .accepts_inexact = true});
+    consul_call_run(&list->runner, &options);
 }

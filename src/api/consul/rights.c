@@ -4,7 +4,7 @@
 #include "api/consul/acl.h"
 #include "api/consul/answer.h"
 #include "api/consul/query.h"
-#include "http/lease_rule.h"
+#include "kv/lease_rule.h"
 
 #define OPEN(path)                     ROUTE_RIGHT(NULL, path, RIGHTS_PUBLIC, GRANT_KEYS)
 #define ON_CLUSTER(path, rights)       ROUTE_RIGHT(NULL, path, rights, GRANT_KEYS)

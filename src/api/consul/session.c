@@ -3,55 +3,46 @@
 #include "api/consul/session.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/call.h"
 #include "api/consul/entry.h"
-#include "api/consul/lease_look.h"
 #include "api/consul/naming/writes.h"
 #include "api/consul/poll.h"
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
-#include "api/consul/tree.h"
 #include "base/clock.h"
 #include "front/topics.h"
-#include "http/lease_check.h"
-#include "http/lease_maker.h"
-#include "http/lease_rule.h"
+#include "json/writer.h"
 
-#include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LEASE_MS_FOREVER (UINT64_C(1) << 42)
-#define PAGE_ROWS_MAX    10000
-#define PAGE_BYTES_MAX   (4u << 20)
 #define WAITS_MAX        64 /* Each takes memory of the request. Then it is answered, and comes again */
 
 /* ---- Their JSON ---- */
 
-/* Adds the session, unless the row is of another lease. */
-static bool session_write(struct text *json, uint64_t lease, const char *text, size_t text_len,
-                          uint64_t revision)
+/* Adds the session, unless it is another lease. */
+static void session_write(struct text *json, const struct kv_lease *lease)
 {
-    char part[128], id[SESSION_ID_BYTES];
+    const uint64_t revision = lease->revision > 0 ? lease->revision : 1;
+    char id[SESSION_ID_BYTES];
 
-    if (!lease_is_session(text, text_len)) {
-        return false;
+    if (!lease_is_session(lease)) {
+        return;
     }
-    session_id_print(lease, id);
-    snprintf(part, sizeof(part), "%s{\"ID\":\"%s\"", json->n > 1 ? "," : "", id);
-    text_add_string(json, part);
-    const struct lease_maker maker = lease_maker_read(text, text_len);
-    text_add(json, text, maker.kind_len);
-    if (maker.name_len > 0) {
+    session_id_print(lease->id, id);
+    json_object_begin(json, NULL);
+    json_put_string(json, "ID", id);
+    text_add(json, lease->kind.at, lease->kind.n);
+    if (lease->maker.n > 0) {
         text_add_string(json, ",\"User\":");
-        entry_write_key(json, maker.name, maker.name_len);
+        entry_write_key(json, lease->maker.at, lease->maker.n);
     }
-    revision = revision > 0 ? revision : 1;
-    snprintf(part, sizeof(part), ",\"CreateIndex\":%" PRIu64 ",\"ModifyIndex\":%" PRIu64 "}",
-             revision, revision);
-    text_add_string(json, part);
-    return true;
+    json_put_u64(json, "CreateIndex", revision);
+    json_put_u64(json, "ModifyIndex", revision);
+    json_object_end(json);
 }
 
 /* In the request's pool. */
@@ -64,36 +55,41 @@ struct session {
     struct text node; /* What the texts of a list must contain; empty: nothing */
     uint64_t stamp;   /* Before the read: no session has begun or ended after this revision */
     unsigned n_waits;
-    struct text json;
-    struct tiers_range range;
-    bool reading;
-    unsigned char from[TIERS_KEY_BYTES_MAX + 1], end[REPLICA_LEASE_KEY_BYTES];
 };
 
 static void session_disposed(void *pointer)
 {
-    struct session *session = pointer;
-
-    if (session->reading) {
-        tiers_reader_range_cancel(session->loop->reader, &session->range);
-    }
-    free(session->node.bytes);
-    free(session->json.bytes);
+    free(((struct session *)pointer)->node.bytes);
 }
 
-static void json_send(struct session *session)
+/* The poll has seen to the read level. */
+static struct runner *call_new(struct session *session, runner_done *done)
 {
-    struct request *request = session->request;
-    struct loop *loop = request->loop;
-    struct text json = session->json;
-    h2o_req_t *req = request_take(request);
+    struct runner *runner = runner_new(session->request, sizeof(*runner), done);
 
-    text_add_string(&json, "]");
-    session->json = (struct text){0};
-    uint64_t applied = session->poll.applied;
-    answer_add_index(
-        req, loop, poll_index(&session->poll, applied > session->stamp ? applied : session->stamp));
-    answer_json(req, loop, &json);
+    runner->call.context = session;
+    runner->call.freshness.level = KV_STALE;
+    return runner;
+}
+
+static void sessions_send(struct runner *runner, const struct kv_lease *leases, size_t n)
+{
+    const struct session *session = runner->call.context;
+    const struct poll *poll = &session->poll;
+    const struct text *node = &session->node;
+    struct text json = {.failed = node->failed};
+
+    for (size_t i = 0; i < n; i++) {
+        if (node->n == 0 ||
+            memmem(leases[i].kind.at, leases[i].kind.n, node->bytes, node->n) != NULL) {
+            session_write(&json, &leases[i]);
+        }
+    }
+    answer_add_index(runner->request->req, runner->loop,
+                     poll->is_over                    ? poll->options.index
+                     : poll->applied > session->stamp ? poll->applied
+                                                      : session->stamp);
+    consul_call_answer(runner, "[", kv_call_blob(&runner->call, &json), "]");
 }
 
 /* ---- Waiting ---- */
@@ -154,121 +150,47 @@ static void not_found(struct session *session)
     answer_text(request_take(session->request), loop, 404, text);
 }
 
-static void looked(struct lease_look *look, int status, const struct tiers_record *row)
+static void found(struct runner *runner)
 {
-    struct session *session = look->owner;
-    struct loop *loop = session->request->loop;
-    size_t n;
-
-    if (session->request->req == NULL) {
-        return; /* Its time was over */
-    }
-    if (status != 0 && status != TIERS_NOT_FOUND) {
-        answer_tiers_error(request_take(session->request), loop, status);
-        return;
-    }
-    const uint64_t changed = status == 0 ? tiers_record_meta(row)->create_revision : session->stamp;
+    struct session *session = runner->call.context;
+    const struct kv_lease *lease = &runner->call.lease;
+    const uint64_t changed = lease->exists ? lease->revision : session->stamp;
     /* A restore brings back a session that the client may have seen end. */
-    const uint64_t first = naming_registry_first(loop->server->options.naming);
-    if (waits(session, changed > first ? changed : first)) {
-        return;
+    const uint64_t first = naming_registry_first(runner->loop->server->options.naming);
+
+    if (!consul_call_failed(runner) && !waits(session, changed > first ? changed : first)) {
+        sessions_send(runner, lease, lease->exists);
     }
-    text_add_string(&session->json, "[");
-    if (status == 0) {
-        const char *text = replica_lease_text(tiers_record_value(row), row->value_len, &n);
-        session_write(&session->json, session->lease, text, n,
-                      tiers_record_meta(row)->create_revision);
-    }
-    json_send(session);
 }
 
 static void info_read(struct request *request)
 {
     struct session *session = request->own;
-    struct lease_look *look = lease_look_new(request->req, request->loop);
 
     read_begin(session, request);
-    look->owner = session;
-    look->done = looked;
-    lease_look(look, session->lease);
+    struct runner *runner = call_new(session, found);
+    kv_lease_find(&runner->call, session->lease);
+    runner_run(runner);
 }
 
-static void renewed(struct request *request, const struct replica_operation *operation)
+static void renewed(struct runner *runner)
 {
-    struct session *session = request->own;
-
-    if (operation->status == REPLICA_NO_LEASE) {
-        not_found(session);
-    } else if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
+    if (consul_call_failed(runner)) {
+        return;
+    }
+    if (runner->call.lease.exists) {
+        info_read(runner->request);
     } else {
-        info_read(request);
+        not_found(runner->call.context);
     }
 }
 
 /* ---- All sessions ---- */
 
-static bool is_wanted(const struct session *session, const char *text, size_t n)
+static void listed(struct runner *runner)
 {
-    return (session->node.n == 0 ||
-            memmem(text, n, session->node.bytes, session->node.n) != NULL) &&
-           lease_rule_lists(session->loop, session->request->caller, text, n);
-}
-
-static void page_read(struct session *session, size_t from_len);
-
-static void page_done(struct tiers_range *range, int status)
-{
-    struct session *session = range->owner;
-    const struct tiers_row *row = NULL;
-
-    session->reading = false;
-    if (session->request->req == NULL) {
-        return;
-    }
-    if (status != 0) {
-        answer_tiers_error(request_take(session->request), session->request->loop, status);
-        return;
-    }
-    for (size_t i = 0; i < range->n; i++) {
-        uint64_t lease;
-        size_t n;
-        row = &range->rows[i];
-        const char *text = replica_lease_text(row->value, row->value_len, &n);
-        memcpy(&lease, (const char *)row->key + row->key_len - sizeof(lease), sizeof(lease));
-        if (is_wanted(session, text, n)) {
-            session_write(&session->json, be64toh(lease), text, n, row->meta.create_revision);
-        }
-    }
-    if (session->json.n > TREE_BYTES_MAX) {
-        answer_too_large(request_take(session->request), session->loop);
-    } else if (range->more && row != NULL) {
-        page_read(session,
-                  range_key_end(row->key, row->key_len, TIERS_KEY_BYTES_MAX, session->from));
-    } else {
-        json_send(session);
-    }
-}
-
-static void page_read(struct session *session, size_t from_len)
-{
-    struct loop *loop = session->request->loop;
-    int status;
-
-    session->range = (struct tiers_range){.space = TIERS_SPACE_SYSTEM,
-                                          .from = session->from,
-                                          .from_len = from_len,
-                                          .to = session->end,
-                                          .to_len = sizeof(session->end),
-                                          .keys_max = PAGE_ROWS_MAX,
-                                          .bytes_max = PAGE_BYTES_MAX,
-                                          .values = true,
-                                          .done = page_done,
-                                          .owner = session};
-    status = tiers_reader_range(loop->reader, &session->range);
-    session->reading = status == 0;
-    if (status != 0) {
-        answer_tiers_error(request_take(session->request), loop, status);
+    if (!consul_call_failed(runner)) {
+        sessions_send(runner, runner->call.leases, runner->call.n_leases);
     }
 }
 
@@ -280,48 +202,30 @@ static void list_read(struct request *request)
     if (waits(session, session->stamp)) {
         return;
     }
-    if (!lease_rule_is_master(request->loop, request->caller)) {
+    if (!caller_has(request->loop, request->caller, LEASE_RIGHTS, LEASE_ALL_KEYS)) {
         answer_add_filtered(request->req);
     }
-    text_add_string(&session->json, "[");
-    replica_lease_key(0, session->from);
-    replica_lease_key(UINT64_MAX, session->end);
-    page_read(session, REPLICA_LEASE_KEY_BYTES);
+    struct runner *runner = call_new(session, listed);
+    kv_lease_list(&runner->call, false);
+    runner_run(runner);
 }
 
 /* ---- The end of a session ---- */
 
-static void submit(struct request *request, struct replica_operation *operation,
-                   void (*replied)(struct request *, const struct replica_operation *))
-{
-    if (operation != NULL) {
-        operation->forward = true;
-    }
-    request_submit(request, operation, replied);
-}
-
 /* The leader frees the session's keys after its end. The command succeeds until none is left, so that it is
  * repeated: the client then reads them as free. A disk may be too slow for that. */
-static void ended(struct request *request, const struct replica_operation *operation)
+static void ended(struct runner *runner)
 {
-    const struct session *session = request->own;
-    struct loop *loop = request->loop;
-    uint64_t took_ms = (clock_now_us() - request->began_us) / 1000;
+    struct kv_call *call = &runner->call;
+    const uint64_t took_ms = (clock_now_us() - runner->request->began_us) / 1000;
 
-    if (operation->status == 0 && took_ms < loop->server->options.request_timeout_ms / 2) {
-        submit(request, replica_lease_end_new(session->lease), ended);
-    } else if (operation->status == 0 || operation->status == REPLICA_NO_LEASE) {
-        answer_bool(request_take(request), loop, true);
-    } else {
-        answer_replica_error(request, operation->status);
+    if (call->error == KV_OK && took_ms < runner->loop->server->options.request_timeout_ms / 2) {
+        kv_lease_revoke(call, call->lease.id);
+        runner_run(runner);
+    } else if ((call->error == KV_REPLICA && call->cause == REPLICA_NO_LEASE) ||
+               !consul_call_failed(runner)) {
+        answer_bool(request_take(runner->request), runner->loop, true);
     }
-}
-
-static void end_allowed(struct request *request)
-{
-    const struct session *session = request->own;
-
-    submit(request, replica_lease_end_new(session->lease), ended);
 }
 
 /* ---- New sessions ---- */
@@ -336,14 +240,13 @@ static void bound(struct request *request)
     answer_value(request_take(request), loop, json_pack("{s:s}", "ID", id));
 }
 
-static void created(struct request *request, const struct replica_operation *operation)
+static void created(struct runner *runner)
 {
-    const struct session *session = request->own;
-
-    if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-    } else {
-        naming_session_bind(request, session->lease, bound);
+    if (runner->call.error == KV_TOO_LARGE) {
+        answer_text(request_take(runner->request), runner->loop, 400,
+                    "The session's name and checks are too long");
+    } else if (!consul_call_failed(runner)) {
+        naming_session_bind(runner->request, runner->call.lease.id, bound);
     }
 }
 
@@ -361,38 +264,20 @@ static void session_create(struct request *request)
         answer_text(request_take(request), loop, status, error_text);
         return;
     }
-    struct text text = {.bytes = body.text, .n = strlen(body.text), .capacity = strlen(body.text)};
-    char maker[LEASE_MAKER_TEXT_BYTES];
-    text_add_string(&text, lease_maker_sign(request->caller, "", maker));
+    struct runner *runner = call_new(session, created);
     session->lease = session_lease_new();
-    uint64_t kind =
-        COMMAND_LEASE_SESSION | (body.deletes ? COMMAND_LEASE_DELETES : COMMAND_LEASE_RELEASES);
-    uint64_t id = htobe64(session->lease);
-    const struct command_op op = {.type = COMMAND_OP_PUT,
-                                  .key = &id,
-                                  .key_len = sizeof(id),
-                                  .value = text.bytes,
-                                  .value_len = text.n,
-                                  .flags = body.ttl_ms > 0 ? 2 * body.ttl_ms : LEASE_MS_FOREVER,
-                                  .expires_ms = kind | body.delay_ms << COMMAND_LEASE_DELAY_SHIFT};
-    if (text.failed) {
-        answer_text(request_take(request), loop, 500, "out of memory");
-    } else if (op.value_len > COMMAND_LEASE_TEXT_MAX) {
-        answer_text(request_take(request), loop, 400, "The session's name and checks are too long");
-    } else {
-        submit(request, replica_command_new(COMMAND_LEASE_SET, &op, 1), created);
-    }
-    free(text.bytes);
+    kv_lease_grant(
+        &runner->call,
+        &(struct kv_grant){.id = session->lease,
+                           .ttl_ms = body.ttl_ms > 0 ? 2 * body.ttl_ms : LEASE_MS_FOREVER,
+                           .kind = h2o_strdup(&request->req->pool, body.text, SIZE_MAX).base,
+                           .deletes = body.deletes,
+                           .delay_ms = body.delay_ms});
+    free(body.text);
+    runner_run(runner);
 }
 
 /* ---- Requests ---- */
-
-static void renewal_allowed(struct request *request)
-{
-    const struct session *session = request->own;
-
-    submit(request, replica_lease_new(REPLICA_LEASE_RENEW, session->lease), renewed);
-}
 
 static void session_renew(struct request *request)
 {
@@ -400,21 +285,20 @@ static void session_renew(struct request *request)
 
     if (session->lease == 0) {
         not_found(session);
-    } else {
-        lease_check_one(request, (struct lease_use){.lease = session->lease}, renewal_allowed);
+        return;
     }
+    struct runner *runner = call_new(session, renewed);
+    kv_lease_renew(&runner->call, session->lease);
+    runner_run(runner);
 }
 
 static void session_destroy(struct request *request)
 {
-    const struct session *session = request->own;
-    struct loop *loop = request->loop;
+    struct session *session = request->own;
+    struct runner *runner = call_new(session, ended);
 
-    if (session->lease == 0) {
-        answer_bool(request_take(request), loop, true);
-    } else {
-        lease_check_one(request, (struct lease_use){.lease = session->lease}, end_allowed);
-    }
+    kv_lease_revoke(&runner->call, session->lease);
+    runner_run(runner);
 }
 
 static const struct {
@@ -431,7 +315,6 @@ static void begin(h2o_req_t *req, struct loop *loop, size_t route, struct sessio
 {
     if (strcmp(routes[route].method, "GET") == 0) {
         session->poll.read = routes[route].begin;
-        session->poll.reads_first = true;
         poll_begin(req, loop, &session->poll);
     } else if (query_check(req, loop) && (session->request = request_new(req, loop)) != NULL) {
         session->request->own = session;
@@ -464,7 +347,6 @@ void session_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
         if (of_node) {
             text_add_string(&session->node, ",\"Node\":");
             entry_write_key(&session->node, argument, strlen(argument));
-            session->json.failed = session->node.failed;
         }
         if (has_argument && decoded <= 0) {
             answer_text(req, loop, 400, of_node ? "Missing node name" : "Missing session");

@@ -151,8 +151,13 @@ static bool elements_read(struct txn_ops *body, const struct body_object *root,
     if (!body_list_open(&root->members[0], &list)) {
         return body_refuse(error, 400, "", "Failed to parse body: it is no array");
     }
-    body->ops = calloc(TXN_OPS_MAX, sizeof(*body->ops));
-    body->objects = calloc(TXN_OPS_MAX, sizeof(*body->objects));
+    size_t n_ops = 1;
+    for (struct body_list counted = list;
+         n_ops < TXN_OPS_MAX && body_list_next(&counted, &text, &n);) {
+        n_ops++;
+    }
+    body->ops = calloc(n_ops, sizeof(*body->ops));
+    body->objects = calloc(n_ops, sizeof(*body->objects));
     if (body->ops == NULL || body->objects == NULL) {
         return body_refuse(error, 500, "", "out of memory");
     }

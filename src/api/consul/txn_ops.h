@@ -2,6 +2,7 @@
 #ifndef TIERKV_API_CONSUL_TXN_OPS_H
 #define TIERKV_API_CONSUL_TXN_OPS_H
 
+#include "kv/span.h"
 #include "json/body_object.h"
 
 #include <stdint.h>
@@ -41,9 +42,11 @@ struct txn_op {
     uint64_t flags, index;
     bool has_session;
     uint64_t lease; /* Of the session; 0: there can be none */
-    /* For the owner */
-    size_t at;         /* Of the key in a list of different keys */
-    struct tree *tree; /* What get-tree has read */
+    /* For txn_plan.c */
+    struct kv_span span;
+    size_t at;            /* Of the key in a list of different keys */
+    struct kv_read *tree; /* What get-tree has read */
+    bool writes;
 };
 
 struct txn_ops {

@@ -1,66 +1,43 @@
-/* PUT and DELETE /v1/kv/KEY: see kv.h.
+/* PUT and DELETE /v1/kv/KEY: see kv.h. A PUT is a transaction with the plan of this file.
  *
  * In Consul a PUT that changes nothing takes no index, and wakes nobody. So the present value is read first. If it
- * differs, the write carries a guard that the key is still as it was read; otherwise the comparison is repeated,
- * ATTEMPTS_MAX times at most. If it is equal, a read index confirms that this is the present value, also on the leader.
+ * differs, the write carries a guard that the key is still as it was read, for a few attempts. A value that cannot
+ * be read counts as different.
  *
  * A caller that may not read the key always writes: the index must not tell whether it has guessed the value.
  *
  * Conditions and locks are checked by the state machine, so that their answers are final. */
 #include "api/consul/answer.h"
+#include "api/consul/call.h"
 #include "api/consul/entry.h"
 #include "api/consul/kv.h"
-#include "api/consul/lease_look.h"
-#include "api/consul/query.h"
 #include "api/consul/session_id.h"
 #include "base/metrics.h"
 #include "front/caller.h"
 #include "http/h2o/guard_body.h"
-#include "http/lease_check.h"
 #include "watch/ranges.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define ATTEMPTS_MAX 8
+#define ATTEMPTS_GUARDED 8
 
 /* In the request's pool. */
-struct write {
-    h2o_iovec_t value;
-    uint64_t flags;
+struct put {
+    struct runner runner; /* First */
+    struct kv_change change;
+    struct kv_span span;
+    struct kv_lease_use use;
     bool has_cas;
     uint64_t cas;
     h2o_iovec_t session;
-    bool acquires;
-    bool only_locks;    /* The caller may lock the key, but not write it */
-    uint64_t seen;      /* The key's revision when it was read */
-    uint64_t lease;     /* Of the session; 0: there can be none */
-    uint64_t unchanged; /* The key is as the client wants it, at this revision; or 0 */
-    unsigned attempts;
-    bool is_confirmed; /* What this node reads is what the leader has */
+
+    /* Of an attempt */
+    struct kv_read *read; /* NULL: the key is not read */
+    bool is_equal;        /* The key is as the client wants it */
+    bool only_locks;      /* The caller may lock the key, but not write it */
 };
-
-/* Any node takes it, and passes it on. */
-static void submit(struct request *request, enum command_type type, const struct command_op *ops,
-                   size_t n, void (*replied)(struct request *, const struct replica_operation *))
-{
-    struct replica_operation *operation = replica_command_new(type, ops, n);
-
-    if (operation != NULL) {
-        operation->forward = true;
-    }
-    request_submit(request, operation, replied);
-}
-
-static struct command_op guard(const struct request *request, uint64_t revision)
-{
-    return (struct command_op){.type = COMMAND_OP_GUARD,
-                               .options = COMMAND_GUARD(COMMAND_MOD_REVISION, COMMAND_EQUAL),
-                               .key = request->key,
-                               .key_len = request->key_len,
-                               .flags = revision};
-}
 
 static void finish(struct request *request, bool result)
 {
@@ -69,270 +46,130 @@ static void finish(struct request *request, bool result)
     answer_bool(request_take(request), loop, result);
 }
 
-/* Whether the operation was carried out or refused. If not, the request was answered. */
-static bool has_outcome(struct request *request, const struct replica_operation *operation)
+/* ---- The plan of a PUT ---- */
+
+/* A condition tells of the key. */
+static enum kv_error permit(struct kv_call *call)
 {
-    metrics_observe(METRIC_WRITE_LATENCY, request->loop->replies_us - request->began_us);
-    if (operation->status != 0 && operation->status != REPLICA_REFUSED) {
-        answer_replica_error(request, operation->status);
-        return false;
-    }
-    return true;
+    const struct put *put = (struct put *)call;
+
+    return kv_permit_span(call, put->change.type == KV_CHANGE_PUT ? RIGHT_WRITE : RIGHT_LOCK,
+                          &put->span) &&
+                   (!put->has_cas || kv_permit_span(call, RIGHT_READ, &put->span))
+               ? KV_OK
+               : call->error;
 }
-
-/* ---- Values ---- */
-
-static void plain_replied(struct request *request, const struct replica_operation *operation)
-{
-    if (has_outcome(request, operation)) {
-        finish(request, true);
-    }
-}
-
-/* While a member has an older version, keys have no leases that could be lost. */
-static void put_plain(struct request *request)
-{
-    const struct write *write = request->own;
-    const struct command_op op = {.type = COMMAND_OP_PUT,
-                                  .key = request->key,
-                                  .key_len = request->key_len,
-                                  .value = write->value.base,
-                                  .value_len = write->value.len,
-                                  .flags = write->flags};
-
-    submit(request, COMMAND_WRITE, &op, 1, plain_replied);
-}
-
-static void put_replied(struct request *request, const struct replica_operation *operation)
-{
-    struct write *write = request->own;
-
-    if (operation->status == REPLICA_TOO_EARLY && !write->has_cas) {
-        put_plain(request);
-        return;
-    }
-    if (!has_outcome(request, operation)) {
-        return;
-    }
-    if (operation->status == 0 || write->has_cas) {
-        finish(request, operation->status == 0);
-        return;
-    }
-    write->attempts++;
-    write->is_confirmed = false;
-    request_read(request);
-}
-
-/* `seen` is the revision that the key had when it was read. */
-static void put_submit(struct request *request, uint64_t seen)
-{
-    const struct write *write = request->own;
-    bool is_guarded = write->has_cas || write->attempts < ATTEMPTS_MAX;
-    const struct command_op ops[] = {guard(request, write->has_cas ? write->cas : seen),
-                                     {.type = COMMAND_OP_PUT,
-                                      .options = COMMAND_KEEP_LEASE,
-                                      .key = request->key,
-                                      .key_len = request->key_len,
-                                      .value = write->value.base,
-                                      .value_len = write->value.len,
-                                      .flags = write->flags}};
-
-    submit(request, COMMAND_TXN, is_guarded ? ops : ops + 1, is_guarded ? 2 : 1, put_replied);
-}
-
-static void confirmed(struct request *request, const struct replica_operation *operation)
-{
-    struct write *write = request->own;
-
-    if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-        return;
-    }
-    write->is_confirmed = true;
-    request_read(request);
-}
-
-static void lock_submit(struct request *request);
 
 /* A lock writes the value. So RIGHT_LOCK alone takes no key that holds data. */
-static void data_refuse(struct request *request)
+static bool takes_data(const struct put *put)
 {
-    struct write *write = request->own;
-    struct loop *loop = request->loop;
+    const struct kv_row row = put->only_locks ? kv_read_row(put->read) : (struct kv_row){0};
 
-    if (!write->is_confirmed) {
-        request_submit_consistent(request, confirmed);
-        return;
-    }
-    const enum verdict verdict =
-        caller_check(loop, request->caller, RIGHT_WRITE, scope_key(request->key, request->key_len));
-    if (verdict == VERDICT_ALLOWED) {
-        write->only_locks = false;
-        lock_submit(request);
-    } else {
-        caller_refuse(request_take(request), loop, verdict, RIGHT_WRITE);
-    }
+    return entry_is_data(&row);
 }
 
-/* A value that cannot be read counts as different: the write replaces it. */
-static void present_read(struct request *request, int status, const struct tiers_record *record)
+static enum kv_error decide(struct kv_call *call)
 {
-    struct write *write = request->own;
-    uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
-    bool is_equal = status == 0 && tiers_record_meta(record)->flags == write->flags &&
-                    h2o_memis(tiers_record_value(record), record->value_len, write->value.base,
-                              write->value.len) &&
-                    (!write->has_cas || write->cas == revision) &&
-                    (!write->acquires || entry_of_record(record).claims.holder == write->lease);
-    bool is_data = status == 0 && entry_is_data(record);
+    struct put *put = (struct put *)call;
+    struct kv_txn *txn = &call->txn;
+    const struct kv_change *change = &put->change;
+    const bool locks = change->type == KV_CHANGE_LOCK;
 
-    if (status == 0) {
-        tiers_record_release(record);
-    } else if (status != TIERS_NOT_FOUND) {
-        write->attempts = ATTEMPTS_MAX;
+    put->read = NULL;
+    put->is_equal = false;
+    put->only_locks = locks && !kv_has(call, RIGHT_WRITE, span_scope(&put->span));
+    if (locks || (change->type == KV_CHANGE_PUT && txn->refusals < ATTEMPTS_GUARDED &&
+                  kv_has(call, RIGHT_READ, span_scope(&put->span)))) {
+        put->read = kv_txn_read(call, &(struct kv_read){.span = put->span,
+                                                        .keep = 1,
+                                                        .values = true,
+                                                        .tolerates_damage = !put->only_locks});
+        if (put->read == NULL || (txn->is_undecided = !put->read->is_known)) {
+            return put->read == NULL ? KV_NO_ROOM : KV_OK;
+        }
+        const struct kv_row row = kv_read_row(put->read);
+        put->is_equal = row.mod_revision != 0 && row.flags == change->flags &&
+                        bytes_compare(row.value, change->value) == 0 &&
+                        (!put->has_cas || put->cas == row.mod_revision) &&
+                        (!locks || (row.claims.holder == change->lease && txn->refusals == 0));
     }
-    write->unchanged = is_equal ? revision : 0;
-    write->seen = revision;
-    if (write->only_locks && is_data) {
-        data_refuse(request);
-    } else if (write->acquires) {
-        lock_submit(request);
-    } else if (!is_equal) {
-        put_submit(request, revision);
-    } else if (write->is_confirmed) {
-        finish(request, true);
-    } else {
-        request_submit_consistent(request, confirmed);
-    }
+    /* A holder that changes nothing wakes nobody. But only the state machine knows that its session lasts. */
+    txn->writes = !takes_data(put) && (locks || !put->is_equal);
+    txn->is_final = put->has_cas;
+    /* While a member has release 0.1, keys have no leases that could be lost. */
+    txn->is_plain = txn->is_too_early && change->type == KV_CHANGE_PUT && !put->has_cas;
+    return KV_OK;
 }
 
-/* ---- Locks ---- */
-
-static void session_refuse(struct request *request)
+static enum kv_error command(struct kv_call *call)
 {
-    const struct write *write = request->own;
-    struct loop *loop = request->loop;
+    const struct put *put = (struct put *)call;
+    struct kv_change change = put->change;
+
+    if (put->has_cas) {
+        kv_txn_guard(call, &(struct kv_guard){change.key, KV_COMPARE_MOD, KV_EQUAL, put->cas});
+    } else if (put->read != NULL && !put->read->is_unreadable && !call->txn.is_plain &&
+               (change.type == KV_CHANGE_PUT || put->is_equal || put->only_locks)) {
+        kv_txn_guard_read(call, put->read);
+    }
+    if (put->is_equal) {
+        kv_txn_guard(call,
+                     &(struct kv_guard){change.key, KV_COMPARE_HOLDER, KV_EQUAL, change.lease});
+    } else {
+        change.keeps_lease = change.type == KV_CHANGE_PUT && !call->txn.is_plain;
+        (void)kv_txn_change(call, &change);
+    }
+    return KV_OK;
+}
+
+static enum kv_error answer(struct kv_call *call)
+{
+    const struct put *put = (struct put *)call;
+
+    return !takes_data(put)                                ? KV_OK
+           : kv_permit_span(call, RIGHT_WRITE, &put->span) ? KV_DENIED
+                                                           : call->error;
+}
+
+/* ---- The answer to a PUT ---- */
+
+static void session_refuse(struct runner *runner)
+{
     char text[128];
 
-    snprintf(text, sizeof(text), "invalid session \"%.64s\"", write->session.base);
-    answer_text(request_take(request), loop, 500, text);
-}
-
-static void session_looked(struct lease_look *look, int status, const struct tiers_record *row)
-{
-    struct request *request = look->owner;
-
-    (void)row;
-    if (request->req == NULL) {
-        return; /* Its time was over */
-    }
-    if (status == TIERS_NOT_FOUND) {
-        session_refuse(request);
-    } else {
-        finish(request, false);
-    }
+    snprintf(text, sizeof(text), "invalid session \"%.64s\"", ((struct put *)runner)->session.base);
+    answer_text(request_take(runner->request), runner->loop, 500, text);
 }
 
 /* The key is held or delayed. Clients make a new session if theirs is over, also then. */
-static void lock_refuse(struct request *request)
+static void session_found(struct runner *runner)
 {
-    const struct write *write = request->own;
-    struct lease_look *look = lease_look_new(request->req, request->loop);
-
-    look->owner = request;
-    look->done = session_looked;
-    lease_look(look, write->lease);
-}
-
-static void acquired(struct request *request, const struct replica_operation *operation)
-{
-    if (operation->status == REPLICA_NO_LEASE) {
-        session_refuse(request);
-    } else if (operation->status == REPLICA_REFUSED) {
-        lock_refuse(request);
-    } else if (has_outcome(request, operation)) {
-        finish(request, true);
-    }
-}
-
-/* Both write the value, too. */
-static struct command_op lock_op(const struct request *request, enum command_op_type type)
-{
-    const struct write *write = request->own;
-
-    return (struct command_op){.type = type,
-                               .key = request->key,
-                               .key_len = request->key_len,
-                               .value = write->value.base,
-                               .value_len = write->value.len,
-                               .flags = write->flags,
-                               .lease = write->lease};
-}
-
-static void hold_checked(struct request *request, const struct replica_operation *operation)
-{
-    struct write *write = request->own;
-
-    if (operation->status == REPLICA_REFUSED) {
-        write->unchanged = 0;
-        lock_submit(request);
+    if (runner->call.error == KV_OK && !runner->call.lease.exists) {
+        session_refuse(runner);
     } else {
-        acquired(request, operation);
+        finish(runner->request, false);
     }
 }
 
-static void guarded_acquired(struct request *request, const struct replica_operation *operation)
+static void put_done(struct runner *runner)
 {
-    struct write *write = request->own;
+    const struct put *put = (struct put *)runner;
+    struct kv_call *call = &runner->call;
 
-    if (operation->status == REPLICA_REFUSED && operation->refused_at == 0 &&
-        ++write->attempts < ATTEMPTS_MAX) {
-        request_read(request);
-    } else {
-        acquired(request, operation);
-    }
-}
-
-/* A holder that changes nothing wakes nobody. Only the state machine knows that its session lasts. */
-static void lock_submit(struct request *request)
-{
-    const struct write *write = request->own;
-
-    if (write->unchanged != 0) {
-        struct command_op ops[] = {guard(request, write->unchanged), guard(request, write->lease)};
-        ops[1].options = COMMAND_GUARD(COMMAND_HOLDER, COMMAND_EQUAL);
-        submit(request, COMMAND_TXN, ops, 2, hold_checked);
-    } else if (write->only_locks) {
-        const struct command_op ops[] = {guard(request, write->seen),
-                                         lock_op(request, COMMAND_OP_LOCK)};
-        submit(request, COMMAND_TXN, ops, 2, guarded_acquired);
-    } else {
-        const struct command_op op = lock_op(request, COMMAND_OP_LOCK);
-        submit(request, COMMAND_TXN, &op, 1, acquired);
-    }
-}
-
-static void released(struct request *request, const struct replica_operation *operation)
-{
-    if (has_outcome(request, operation)) {
-        finish(request, operation->status == 0);
-    }
-}
-
-static void lock_change(struct request *request)
-{
-    const struct write *write = request->own;
-
-    if (write->lease == 0 && write->acquires) {
-        session_refuse(request);
-    } else if (write->lease == 0) {
-        finish(request, false);
-    } else if (write->acquires) {
-        lease_check_one(request, (struct lease_use){write->lease, request->key, request->key_len},
-                        request_read);
-    } else {
-        const struct command_op op = lock_op(request, COMMAND_OP_UNLOCK);
-        submit(request, COMMAND_TXN, &op, 1, released);
+    if (call->error != KV_REFUSED) {
+        if (!consul_call_failed(runner)) {
+            finish(runner->request, true);
+        }
+    } else if (put->change.type != KV_CHANGE_LOCK) {
+        finish(runner->request, false);
+    } else if (call->cause == REPLICA_NO_LEASE) {
+        session_refuse(runner);
+    } else { /* This node has applied the refusal */
+        call->error = KV_OK;
+        call->freshness = (struct kv_freshness){.level = KV_STALE};
+        runner->done = session_found;
+        kv_lease_find(call, put->change.lease);
+        runner_run(runner);
     }
 }
 
@@ -380,110 +217,90 @@ static bool value_fits(h2o_req_t *req, struct loop *loop)
     return false;
 }
 
-static struct request *write_new(h2o_req_t *req, struct loop *loop, h2o_iovec_t key,
-                                 const struct write *write)
-{
-    struct request *request = request_new(req, loop);
-
-    if (request != NULL) {
-        request->own = h2o_mem_alloc_pool(&req->pool, sizeof(*write));
-        memcpy(request->own, write, sizeof(*write));
-        request->key = key.base;
-        request->key_len = key.len;
-        request->read_replied = present_read;
-    }
-    return request;
-}
-
-void kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
+void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 {
     static const char *const conditions[] = {"cas", "acquire", "release"};
-    bool acquires = query_has(req, "acquire"), releases = query_has(req, "release");
-    struct write write = {
-        .value = req->entity, .acquires = acquires, .has_cas = query_has(req, "cas")};
-    const struct scope scope = scope_key(key.base, key.len);
-    struct request *request;
+    static const struct kv_plan plan = {permit, decide, command, answer};
+    const bool acquires = query_has(req, "acquire"), releases = query_has(req, "release");
+    struct kv_change change = {.type = acquires   ? KV_CHANGE_LOCK
+                                       : releases ? KV_CHANGE_UNLOCK
+                                                  : KV_CHANGE_PUT,
+                               .key = {key.base, key.len},
+                               .value = {req->entity.base, req->entity.len}};
+    uint64_t cas = 0;
+    struct put *put;
 
-    if (!write_may(req, loop, acquires || releases ? RIGHT_LOCK : RIGHT_WRITE, scope) ||
+    if (!write_may(req, loop, acquires || releases ? RIGHT_LOCK : RIGHT_WRITE,
+                   scope_key(key.base, key.len)) ||
         !query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
-        !query_number(req, loop, "flags", &write.flags) ||
-        !query_number(req, loop, "cas", &write.cas) || !value_fits(req, loop)) {
+        !query_number(req, loop, "flags", &change.flags) || !query_number(req, loop, "cas", &cas) ||
+        !value_fits(req, loop) ||
+        (put = consul_call_new(req, loop, NULL, sizeof(*put), put_done)) == NULL) {
         return;
     }
-    write.only_locks = acquires && !caller_has(loop, caller_of(req), RIGHT_WRITE, scope);
-    if (!acquires && !caller_has(loop, caller_of(req), RIGHT_READ, scope)) {
-        write.attempts = ATTEMPTS_MAX;
-    }
-    write.session = query_value(req, acquires ? "acquire" : "release");
-    write.lease =
-        write.session.len > 0 ? session_id_read(write.session.base, write.session.len) : 0;
-    request = write_new(req, loop, key, &write);
-    if (request == NULL) {
-        return;
-    }
-    if (acquires || releases) {
-        lock_change(request);
-    } else if (write.attempts == ATTEMPTS_MAX) {
-        put_submit(request, 0);
+    struct kv_call *call = &put->runner.call;
+    put->session = query_value(req, acquires ? "acquire" : "release");
+    change.lease = put->session.len > 0 ? session_id_read(put->session.base, put->session.len) : 0;
+    put->change = change;
+    put->has_cas = query_has(req, "cas");
+    put->cas = cas;
+    put->use = (struct kv_lease_use){.lease = change.lease, .key = change.key};
+    if (change.lease == 0 && acquires) {
+        session_refuse(&put->runner);
+    } else if (change.lease == 0 && releases) {
+        finish(put->runner.request, false);
     } else {
-        request_read(request);
+        kv_txn(call, &plan,
+               &(struct kv_txn_options){
+                   .reads_max = 1, .ops_max = 2, .uses = &put->use, .n_uses = acquires});
+        if (!span_make(&call->arena, change.key, (struct kv_bytes){0}, &put->span)) {
+            call->resume = kv_fail_memory;
+        }
+        runner_run(&put->runner);
     }
 }
 
 /* An absent key is as the client wants it. */
 static void deleted(struct request *request, const struct replica_operation *operation)
 {
-    if (has_outcome(request, operation)) {
-        finish(request, operation->status == 0 || operation->present == 0);
-    }
-}
-
-static void range_deleted(struct request *request, const struct replica_operation *operation)
-{
     struct loop *loop = request->loop;
 
+    metrics_observe(METRIC_WRITE_LATENCY, loop->replies_us - request->began_us);
     if (operation->status == REPLICA_TOO_MANY_KEYS) {
         answer_text(
             request_take(request), loop, 413,
             "The tree is too large: delete at most 65536 keys, or 16 MiB of keys, at a time");
+    } else if (operation->status != 0 && operation->status != REPLICA_REFUSED) {
+        answer_replica_error(request, operation->status);
     } else {
-        deleted(request, operation);
+        finish(request, operation->status == 0 || operation->present == 0);
     }
 }
 
-void kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
+void consul_kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 {
     static const char *const conditions[] = {"cas", "recurse", NULL};
-    static const char first_key[1] = "";
-    struct write write = {.has_cas = query_has(req, "cas")};
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
-    struct command_op ops[2] = {0};
     const bool recurses = query_has(req, "recurse");
-    const size_t end_len = recurses ? range_prefix_end(key.base, key.len, end) : 0;
+    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    const struct kv_change change = {
+        .type = recurses ? KV_CHANGE_DELETE_RANGE : KV_CHANGE_DELETE,
+        .key = {key.base, key.len},
+        .value = {(const char *)end, recurses ? range_prefix_end(key.base, key.len, end) : 0}};
+    struct kv_write write = {.guards = {{change.key, KV_COMPARE_MOD, KV_EQUAL, 0}},
+                             .n_guards = query_has(req, "cas")};
     struct request *request;
 
     if (!write_may(req, loop, RIGHT_WRITE,
-                   recurses ? scope_keys(key.base, key.len, end, end_len)
+                   recurses ? scope_keys(key.base, key.len, end, change.value.n)
                             : scope_key(key.base, key.len)) ||
         !query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
-        !query_number(req, loop, "cas", &write.cas) ||
-        (request = write_new(req, loop, key, &write)) == NULL) {
+        !query_number(req, loop, "cas", &write.guards[0].number) ||
+        (request = request_new(req, loop)) == NULL) {
         return;
     }
-    ops[0] = guard(request, write.cas);
-    ops[1] = (struct command_op){.type = COMMAND_OP_DELETE, .key = key.base, .key_len = key.len};
-    if (recurses) {
-        ops[1].type = COMMAND_OP_DELETE_RANGE;
-        ops[1].value = end;
-        ops[1].value_len = end_len;
-        if (key.len == 0) {
-            ops[1].key = first_key;
-            ops[1].key_len = 1;
-        }
-        submit(request, COMMAND_TXN, &ops[1], 1, range_deleted);
-    } else if (write.has_cas) {
-        submit(request, COMMAND_TXN, ops, 2, deleted);
-    } else {
-        submit(request, COMMAND_WRITE, &ops[1], 1, deleted);
+    struct replica_operation *operation = kv_write_operation(&write, &change, 1);
+    if (operation != NULL) {
+        operation->forward = true;
     }
+    request_submit(request, operation, deleted);
 }

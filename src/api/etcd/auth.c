@@ -1,12 +1,12 @@
 /* Logins, and questions about users and roles: see auth.h. */
 #include "api/etcd/auth.h"
 
-#include "api/etcd/permit.h"
+#include "api/etcd/call.h"
 #include "front/passwords.h"
 
 #include <string.h>
 
-void auth_name_copy(struct etcd_bytes name, char ret_name[static GRANTS_NAME_BYTES_MAX + 1])
+void auth_name_copy(struct kv_bytes name, char ret_name[static GRANTS_NAME_BYTES_MAX + 1])
 {
     const size_t n = grants_name_valid(name.at, name.n) ? name.n : 0;
 
@@ -15,57 +15,74 @@ void auth_name_copy(struct etcd_bytes name, char ret_name[static GRANTS_NAME_BYT
 }
 
 /* The grants may be gone before the answer is written. False: out of memory. */
-static bool bytes_keep(struct call *call, const void *bytes, size_t n, struct etcd_bytes *ret_bytes)
+static bool bytes_keep(struct kv_call *call, const void *bytes, size_t n,
+                       struct kv_bytes *ret_bytes)
 {
-    *ret_bytes = (struct etcd_bytes){arena_copy(&call->work, bytes, n), n};
+    *ret_bytes = (struct kv_bytes){arena_copy(&call->arena, bytes, n), n};
     return ret_bytes->at != NULL;
 }
 
-static enum step done(struct call *call, bool has_room)
+static enum kv_step done(struct kv_call *call, bool has_room)
 {
-    call->revision = etcd_call_applied(call);
-    return has_room ? STEP_DONE : etcd_call_fail(call, ETCD_BUSY);
+    call->revision = kv_applied(call);
+    return has_room ? KV_STEP_DONE : etcd_call_fail(call, ETCD_BUSY);
 }
 
 /* ---- Logins ---- */
 
-static enum step password_checked(struct call *call)
+static enum kv_step logged_in(struct kv_call *call)
 {
-    const enum login_result result = call->password->result;
-    char login[PASSWORD_LOGIN_BYTES];
-
-    if (result == LOGIN_SLOWED || result == LOGIN_FAILED) {
-        return etcd_call_fail(call, result == LOGIN_SLOWED ? ETCD_LOGINS_SLOWED : ETCD_BUSY);
-    }
-    if (result != LOGIN_DONE || !password_login(call->loop, &call->password->identity, login)) {
-        return etcd_call_fail(call, ETCD_AUTH_FAILED);
-    }
-    return done(call, bytes_keep(call, login, strlen(login), &call->auth->token));
+    return call->status == ETCD_OK ? done(call, auth_of(call)->token.at != NULL)
+                                   : etcd_call_fail(call, (enum etcd_error)call->status);
 }
 
-static enum step authenticate(struct call *call)
+static void password_checked(struct request *request, const struct password_answer *answer)
 {
-    if (!identity_is_checked(loop_grants(call->loop), &call->caller->identity)) {
+    struct kv_call *call = &request->runner->call;
+    char login[PASSWORD_LOGIN_BYTES];
+
+    if (answer->result == LOGIN_DONE && password_login(request->loop, &answer->identity, login)) {
+        call->status = ETCD_OK;
+        (void)bytes_keep(call, login, strlen(login), &auth_of(call)->token);
+    } else {
+        call->status = answer->result == LOGIN_SLOWED   ? ETCD_LOGINS_SLOWED
+                       : answer->result == LOGIN_FAILED ? ETCD_BUSY
+                                                        : ETCD_AUTH_FAILED;
+    }
+    runner_run(request->runner);
+}
+
+static void password_check(struct kv_call *call)
+{
+    const struct etcd_auth *auth = auth_of(call);
+
+    password_begin_check(runner_of(call)->request, h2o_iovec_init(auth->name.at, auth->name.n),
+                         h2o_iovec_init(auth->password.at, auth->password.n), password_checked);
+}
+
+static enum kv_step authenticate(struct kv_call *call)
+{
+    if (!identity_is_checked(call->host->grants(call), call->identity)) {
         return etcd_call_fail(call, ETCD_AUTH_NOT_ENABLED);
     }
-    call->resume = password_checked;
-    return STEP_PASSWORD_CHECK;
+    call->outside = password_check;
+    return kv_go(call, logged_in, KV_STEP_OUTSIDE);
 }
 
 /* ---- Questions ---- */
 
-static bool names_open(struct call *call, size_t n)
+static bool names_open(struct kv_call *call, size_t n)
 {
-    call->auth->names = arena_take_zeros(&call->work, n + 1, sizeof(*call->auth->names));
-    return call->auth->names != NULL;
+    auth_of(call)->names = arena_take_zeros(&call->arena, n + 1, sizeof(*auth_of(call)->names));
+    return auth_of(call)->names != NULL;
 }
 
-static bool name_add(struct call *call, const char *name)
+static bool name_add(struct kv_call *call, const char *name)
 {
-    return bytes_keep(call, name, strlen(name), &call->auth->names[call->auth->n_names++]);
+    return bytes_keep(call, name, strlen(name), &auth_of(call)->names[auth_of(call)->n_names++]);
 }
 
-static enum step items_tell(struct call *call, const struct grants_items *items)
+static enum kv_step items_tell(struct kv_call *call, const struct grants_items *items)
 {
     bool has_room = names_open(call, items->n);
 
@@ -75,7 +92,7 @@ static enum step items_tell(struct call *call, const struct grants_items *items)
     return done(call, has_room);
 }
 
-static enum step user_tell(struct call *call, const struct grants_user *user)
+static enum kv_step user_tell(struct kv_call *call, const struct grants_user *user)
 {
     if (user == NULL) {
         return etcd_call_fail(call, ETCD_NO_USER);
@@ -88,10 +105,11 @@ static enum step user_tell(struct call *call, const struct grants_user *user)
 }
 
 /* etcd has fewer rights. The permission names more than the grant allows, never less. */
-static bool permission_add(struct call *call, const struct grant *grant)
+static bool permission_add(struct kv_call *call, const struct grant *grant)
 {
-    static const struct etcd_bytes zero = {"", 1}, none = {0};
-    struct etcd_permission *permission = &call->auth->permissions[call->auth->n_permissions++];
+    static const struct kv_bytes zero = {"", 1}, none = {0};
+    struct etcd_permission *permission =
+        &auth_of(call)->permissions[auth_of(call)->n_permissions++];
     const bool reads = (grant->rights & (RIGHT_READ | RIGHT_WATCH)) != 0;
     const bool writes = (grant->rights & (RIGHT_WRITE | RIGHT_LOCK)) != 0;
     const bool is_one = grant->to_len == grant->from_len + 1 &&
@@ -107,15 +125,15 @@ static bool permission_add(struct call *call, const struct grant *grant)
             bytes_keep(call, grant->to, grant->to_len, &permission->range_end));
 }
 
-static enum step role_tell(struct call *call, const struct grants_role *role)
+static enum kv_step role_tell(struct kv_call *call, const struct grants_role *role)
 {
-    struct etcd_auth *auth = call->auth;
+    struct etcd_auth *auth = auth_of(call);
 
     if (role == NULL) {
         return etcd_call_fail(call, ETCD_NO_ROLE);
     }
     auth->permissions =
-        arena_take_zeros(&call->work, role->n_grants + 1, sizeof(*auth->permissions));
+        arena_take_zeros(&call->arena, role->n_grants + 1, sizeof(*auth->permissions));
     bool has_room = auth->permissions != NULL;
     for (size_t i = 0; i < role->n_grants && has_room; i++) {
         const struct grant *grant = &role->grants[i];
@@ -125,36 +143,34 @@ static enum step role_tell(struct call *call, const struct grants_role *role)
 }
 
 /* Whether the question is about the caller's own user, or one of its roles. */
-static bool is_own(struct call *call, const char *name)
+static bool is_own(struct kv_call *call, const char *name)
 {
-    const struct client_identity *identity = &call->caller->identity;
+    const struct client_identity *identity = call->identity;
     const struct grants_user *user = identity->kind != IDENTITY_NODE
-                                         ? grants_user(loop_grants(call->loop), identity->name)
+                                         ? grants_user(call->host->grants(call), identity->name)
                                          : NULL;
 
-    for (size_t i = 0; user != NULL && call->auth->verb == AUTH_ROLE_GET && i < user->n_roles;
+    for (size_t i = 0; user != NULL && auth_of(call)->verb == AUTH_ROLE_GET && i < user->n_roles;
          i++) {
         if (strcmp(user->roles[i], name) == 0) {
             return true;
         }
     }
-    return user != NULL && call->auth->verb == AUTH_USER_GET && strcmp(identity->name, name) == 0;
+    return user != NULL && auth_of(call)->verb == AUTH_USER_GET &&
+           strcmp(identity->name, name) == 0;
 }
 
-static enum step question_confirmed(struct call *call)
+static enum kv_step question_confirmed(struct kv_call *call)
 {
-    struct etcd_auth *auth = call->auth;
+    struct etcd_auth *auth = auth_of(call);
     char name[GRANTS_NAME_BYTES_MAX + 1];
 
-    if (call->status != 0) {
-        return etcd_call_fail(call, etcd_call_error_of_replica(call->status));
-    }
     auth_name_copy(auth->name, name);
     if (auth->verb != AUTH_STATUS &&
-        !permit(call, is_own(call, name) ? RIGHT_SELF : RIGHT_ADMIN, (struct scope){0})) {
-        return STEP_DONE;
+        !kv_permit(call, is_own(call, name) ? RIGHT_SELF : RIGHT_ADMIN, (struct scope){0})) {
+        return KV_STEP_DONE;
     }
-    const struct grants *grants = loop_grants(call->loop);
+    const struct grants *grants = call->host->grants(call);
     switch (auth->verb) {
     case AUTH_USER_LIST:
         return items_tell(call, &grants->users);
@@ -171,19 +187,18 @@ static enum step question_confirmed(struct call *call)
     }
 }
 
-static enum step question_begin(struct call *call)
+static enum kv_step question_begin(struct kv_call *call)
 {
-    call->resume = question_confirmed;
-    return STEP_CONFIRM;
+    return kv_confirm(call, question_confirmed);
 }
 
-void etcd_call_auth(struct call *call, struct etcd_auth *auth)
+void etcd_call_auth(struct kv_call *call, struct etcd_auth *auth)
 {
     const enum etcd_auth_verb verb = auth->verb;
     const bool asks = verb == AUTH_STATUS || verb == AUTH_USER_LIST || verb == AUTH_ROLE_LIST ||
                       verb == AUTH_USER_GET || verb == AUTH_ROLE_GET;
 
-    call->auth = auth;
+    call->context = auth;
     call->resume = verb == AUTH_AUTHENTICATE ? authenticate
                    : asks                    ? question_begin
                                              : auth_change_begin;

@@ -1,13 +1,13 @@
 /* Changes of users and roles: see auth.h. The state machine decides whether a change is made. */
 #include "api/etcd/auth.h"
 
-#include "api/etcd/permit.h"
+#include "api/etcd/call.h"
 #include "front/passwords.h"
 #include "grants/change.h"
 
 #include <string.h>
 
-static bool is_zero_byte(struct etcd_bytes bytes)
+static bool is_zero_byte(struct kv_bytes bytes)
 {
     return bytes.n == 1 && bytes.at[0] == '\0';
 }
@@ -26,7 +26,7 @@ static struct grant grant_of(const struct etcd_permission *permission,
     static const unsigned rights[] = {[ETCD_READ] = RIGHT_READ | RIGHT_WATCH,
                                       [ETCD_WRITE] = RIGHT_WRITE | RIGHT_LOCK,
                                       [ETCD_READ_WRITE] = RIGHTS_ON_KEYS};
-    const struct etcd_bytes key = permission->key, end = permission->range_end;
+    const struct kv_bytes key = permission->key, end = permission->range_end;
     struct grant grant = {.space = GRANT_KEYS,
                           .rights = rights[permission->type],
                           .from = (const unsigned char *)key.at,
@@ -45,7 +45,7 @@ static struct grant grant_of(const struct etcd_permission *permission,
 
 /* ---- The change ---- */
 
-static enum etcd_error refusal_error(struct call *call, uint64_t refusal)
+static enum etcd_error refusal_error(struct kv_call *call, uint64_t refusal)
 {
     switch (refusal) {
     case GRANTS_USER_EXISTS:
@@ -65,32 +65,32 @@ static enum etcd_error refusal_error(struct call *call, uint64_t refusal)
     default:
         break;
     }
-    if (refusal != GRANTS_NO_ADMIN || call->auth->verb != AUTH_ENABLE) {
+    if (refusal != GRANTS_NO_ADMIN || auth_of(call)->verb != AUTH_ENABLE) {
         return ETCD_INVALID_AUTH_CHANGE;
     }
     /* After the second, etcdctl gives the user its role and asks again. */
-    return grants_user(loop_grants(call->loop), GRANTS_ROOT) == NULL ? ETCD_NO_ROOT_USER
-                                                                     : ETCD_NO_ROOT_ROLE;
+    return grants_user(call->host->grants(call), GRANTS_ROOT) == NULL ? ETCD_NO_ROOT_USER
+                                                                      : ETCD_NO_ROOT_ROLE;
 }
 
-static enum step change_send(struct call *call);
+static enum kv_step change_send(struct kv_call *call);
 
-static enum step change_replied(struct call *call)
+static enum kv_step change_replied(struct kv_call *call)
 {
     switch (call->status) {
     case 0:
-        call->revision = etcd_call_applied(call);
-        return STEP_DONE;
+        call->revision = kv_applied(call);
+        return KV_STEP_DONE;
     case REPLICA_TOO_EARLY:
-        return etcd_call_again(call, change_send);
+        return kv_too_early(call, change_send);
     case REPLICA_REFUSED:
         return etcd_call_fail(call, refusal_error(call, call->reply->present));
     default:
-        return etcd_call_fail(call, etcd_call_error_of_replica(call->status));
+        return kv_fail_with(call, KV_REPLICA, call->status);
     }
 }
 
-static enum step change_send(struct call *call)
+static enum kv_step change_send(struct kv_call *call)
 {
     static const enum grants_verb verbs[AUTH_VERBS_N] = {[AUTH_ENABLE] = GRANTS_ENABLE,
                                                          [AUTH_DISABLE] = GRANTS_DISABLE,
@@ -103,22 +103,22 @@ static enum step change_send(struct call *call)
                                                          [AUTH_ROLE_DELETE] = GRANTS_ROLE_REMOVE,
                                                          [AUTH_ROLE_GRANT] = GRANTS_ROLE_GRANT,
                                                          [AUTH_ROLE_REVOKE] = GRANTS_ROLE_REVOKE};
-    const struct etcd_auth *auth = call->auth;
+    const struct etcd_auth *auth = auth_of(call);
     char name[GRANTS_NAME_BYTES_MAX + 1], role[GRANTS_NAME_BYTES_MAX + 1];
     const char *roles[] = {role};
     unsigned char end[GRANTS_BOUND_BYTES_MAX];
     struct grant grant;
 
-    if (!permit(call, RIGHT_ADMIN, (struct scope){0})) { /* A hash may have taken long */
-        return STEP_DONE;
+    if (!kv_permit(call, RIGHT_ADMIN, (struct scope){0})) { /* A hash may have taken long */
+        return KV_STEP_DONE;
     }
     auth_name_copy(auth->name, name);
     auth_name_copy(auth->role, role);
     struct grants_change change = {
         .verb = verbs[auth->verb],
         .name = name,
-        .password = call->password_hash,
-        .adds_root = identity_is_founder(loop_grants(call->loop), &call->caller->identity)};
+        .password = auth->password_hash,
+        .adds_root = identity_is_founder(call->host->grants(call), call->identity)};
     if (auth->verb == AUTH_USER_GRANT || auth->verb == AUTH_USER_REVOKE) {
         change.roles = roles;
     } else if (auth->verb == AUTH_USER_ADD && change.adds_root && strcmp(name, GRANTS_ROOT) == 0) {
@@ -130,19 +130,32 @@ static enum step change_send(struct call *call)
         change.n_grants = 1;
     }
     change.n_roles = change.roles != NULL;
-    call->operation = replica_grant_new(&change);
-    call->resume = change_replied;
-    return STEP_SUBMIT;
+    return kv_submit(call, replica_grant_new(&change), change_replied);
 }
 
-static enum step password_hashed(struct call *call)
+static enum kv_step password_known(struct kv_call *call)
 {
-    const struct password_answer *answer = call->password;
+    return auth_of(call)->password_hash != NULL ? change_send(call)
+                                                : etcd_call_fail(call, ETCD_BUSY);
+}
+
+static void password_hashed(struct request *request, const struct password_answer *answer)
+{
+    struct kv_call *call = &request->runner->call;
 
     if (answer->result == LOGIN_DONE) {
-        call->password_hash = arena_copy(&call->work, answer->hash, strlen(answer->hash) + 1);
+        auth_of(call)->password_hash =
+            arena_copy(&call->arena, answer->hash, strlen(answer->hash) + 1);
     }
-    return call->password_hash != NULL ? change_send(call) : etcd_call_fail(call, ETCD_BUSY);
+    runner_run(request->runner);
+}
+
+static void hash_begin(struct kv_call *call)
+{
+    const struct kv_bytes password = auth_of(call)->password;
+
+    password_begin_hash(runner_of(call)->request, h2o_iovec_init(password.at, password.n),
+                        password_hashed);
 }
 
 /* ---- The request ---- */
@@ -170,19 +183,19 @@ static enum etcd_error request_check(const struct etcd_auth *auth)
                : ETCD_OK;
 }
 
-enum step auth_change_begin(struct call *call)
+enum kv_step auth_change_begin(struct kv_call *call)
 {
-    const struct etcd_auth *auth = call->auth;
+    const struct etcd_auth *auth = auth_of(call);
     const enum etcd_error error = request_check(auth);
 
     if (error != ETCD_OK) {
         return etcd_call_fail(call, error);
     }
     if (auth->password.n > 0 && !auth->no_password) {
-        call->resume = password_hashed;
-        return STEP_PASSWORD_HASH;
+        call->outside = hash_begin;
+        return kv_go(call, password_known, KV_STEP_OUTSIDE);
     }
     /* Anybody could log in with an empty password. So it stands for none. */
-    call->password_hash = auth->verb == AUTH_USER_PASSWORD ? "" : NULL;
+    auth_of(call)->password_hash = auth->verb == AUTH_USER_PASSWORD ? "" : NULL;
     return change_send(call);
 }

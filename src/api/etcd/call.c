@@ -1,63 +1,40 @@
 /* See call.h. */
 #include "api/etcd/call.h"
 
-#include "api/etcd/permit.h"
-#include "api/etcd/select.h"
-#include "front/forward.h"
-
 #include <stdatomic.h>
 
-/* With a tenth of a second between them. */
-#define WAITS_MAX 30
-/* Without a history, a read of several pages needs a moment in which nobody writes. */
-#define LOSSES_MAX 8
-/* Of what a request reads. */
-#define WORK_BYTES_MAX (32u << 20)
+/* Of the rows in an answer. A range with a limit stops at half of it, and the client asks for the rest. */
+#define ANSWER_BYTES_MAX (32u << 20)
+/* In seconds, as etcd has them. */
+#define TTL_MIN 2
+#define TTL_MAX INT64_C(9000000000)
 
 /* TierKV drops its history by itself. So a compaction only says what etcd's clients are not told any more. The
  * replica sets it, for the only node of this process. */
 static _Atomic uint64_t compacted;
 
-void etcd_call_open(struct call *call, struct loop *loop, const struct caller *caller)
+uint64_t etcd_call_floor(void)
 {
-    const struct http_server_options *options = &loop->server->options;
-
-    *call = (struct call){.arena = {.bytes_max = SIZE_MAX},
-                          .work = {.bytes_max = WORK_BYTES_MAX},
-                          .tiers = options->tiers,
-                          .replica = options->replica,
-                          .loop = loop,
-                          .caller = caller,
-                          .value_bytes_max = options->max_value_bytes,
-                          .ttl_ms_min = options->leaderless_ms_max / 2}; /* 1.5 election timeouts */
+    return atomic_load_explicit(&compacted, memory_order_relaxed);
 }
 
-void etcd_call_close(struct call *call)
+void etcd_call_compacted(void *context, uint64_t revision)
 {
-    arena_clear(&call->arena);
-    arena_clear(&call->work);
+    (void)context;
+    atomic_store_explicit(&compacted, revision, memory_order_relaxed);
 }
 
-enum step etcd_call_fail(struct call *call, enum etcd_error error)
+void etcd_call_open(struct kv_call *call)
 {
-    /* Any other error would tell the client that nothing was changed. */
-    call->error = call->txn.committed ? ETCD_TIMEOUT : error;
-    return STEP_DONE;
+    call->awaits_upgrade = true;
+    call->floor = &compacted;
 }
 
-enum step etcd_call_again(struct call *call, enum step (*resume)(struct call *call))
-{
-    call->resume = resume;
-    return call->waits++ < WAITS_MAX ? STEP_WAIT : etcd_call_fail(call, ETCD_UNAVAILABLE);
-}
+/* ---- Outcomes ---- */
 
-enum step etcd_call_lost(struct call *call, enum step (*again)(struct call *call))
+enum kv_step etcd_call_fail(struct kv_call *call, enum etcd_error error)
 {
-    if (call->fetch.at != 0) {
-        return etcd_call_fail(call, ETCD_COMPACTED);
-    }
-    call->resume = again;
-    return ++call->losses < LOSSES_MAX ? STEP_AGAIN : etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
+    return kv_fail_with(call, KV_OTHER, (int)error);
 }
 
 enum etcd_error etcd_call_error_of_replica(int status)
@@ -96,7 +73,7 @@ enum etcd_error etcd_call_error_of_replica(int status)
     }
 }
 
-enum etcd_error etcd_call_error_of_tiers(int status)
+static enum etcd_error error_of_tiers(int status)
 {
     switch (status) {
     case TIERS_BUSY:
@@ -112,138 +89,175 @@ enum etcd_error etcd_call_error_of_tiers(int status)
     }
 }
 
-uint64_t etcd_call_applied(const struct call *call)
+enum etcd_error etcd_call_error_of_verdict(struct loop *loop, const struct caller *caller,
+                                           enum verdict verdict)
 {
-    struct tiers_position position;
-
-    tiers_position_applied(call->tiers, &position);
-    return position.revision;
+    if (verdict != VERDICT_UNKNOWN) {
+        return verdict == VERDICT_ALLOWED ? ETCD_OK : ETCD_DENIED;
+    }
+    if (caller->identity.kind != IDENTITY_NONE) {
+        return ETCD_INVALID_TOKEN;
+    }
+    const struct grants *grants = loop_grants(loop);
+    return grants->enabled || grants->users.n > 0 ? ETCD_NO_IDENTITY : ETCD_NO_ADMIN_YET;
 }
 
-uint64_t etcd_call_floor(void)
+enum etcd_error etcd_call_error(const struct kv_call *call)
 {
-    return atomic_load_explicit(&compacted, memory_order_relaxed);
+    static const enum etcd_error errors[] = {[KV_DENIED] = ETCD_DENIED,
+                                             [KV_LEASE_DENIED] = ETCD_DENIED,
+                                             [KV_COMPACTED] = ETCD_COMPACTED,
+                                             [KV_FUTURE_REVISION] = ETCD_FUTURE_REVISION,
+                                             [KV_ANSWER_TOO_LARGE] = ETCD_ANSWER_TOO_LARGE,
+                                             [KV_NO_ROOM] = ETCD_NO_ROOM,
+                                             [KV_TOO_MANY_WAITERS] = ETCD_BUSY,
+                                             [KV_UNCERTAIN] = ETCD_TIMEOUT,
+                                             [KV_EMPTY_KEY] = ETCD_EMPTY_KEY,
+                                             [KV_KEY_NOT_FOUND] = ETCD_KEY_NOT_FOUND,
+                                             [KV_VALUE_PROVIDED] = ETCD_VALUE_PROVIDED,
+                                             [KV_LEASE_PROVIDED] = ETCD_LEASE_PROVIDED,
+                                             [KV_DUPLICATE_KEY] = ETCD_DUPLICATE_KEY,
+                                             [KV_TOO_MANY_OPS] = ETCD_TOO_MANY_OPS,
+                                             [KV_TOO_LARGE] = ETCD_TOO_LARGE};
+    const struct runner *runner = (const struct runner *)call;
+
+    switch (call->error) {
+    case KV_REPLICA:
+    case KV_REFUSED:
+        return etcd_call_error_of_replica(call->cause);
+    case KV_TIERS:
+        return error_of_tiers(call->cause);
+    case KV_OTHER:
+        return (enum etcd_error)call->cause;
+    case KV_UNKNOWN_CALLER:
+        return etcd_call_error_of_verdict(runner->loop, runner->request->caller, VERDICT_UNKNOWN);
+    default:
+        return errors[call->error];
+    }
 }
 
-void etcd_call_compacted(void *context, uint64_t revision)
+struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
 {
-    (void)context;
-    atomic_store_explicit(&compacted, revision, memory_order_relaxed);
+    /* Copying the replica's status for each answer would cost more than the rest. */
+    static _Thread_local struct {
+        const struct replica *replica;
+        uint64_t version;
+        struct etcd_header header;
+    } known;
+    const struct replica *replica = loop->server->options.replica;
+    uint64_t version = replica_status_version(replica);
+
+    if (known.replica != replica || known.version != version || known.header.cluster_id == 0) {
+        struct replica_status status;
+        replica_status(replica, &status);
+        known.replica = replica;
+        known.version = status.version;
+        known.header = (struct etcd_header){.cluster_id = status.cluster_id,
+                                            .member_id = replica_raft_id(replica),
+                                            .raft_term = status.term};
+    }
+    struct etcd_header header = known.header;
+    header.revision = revision;
+    return header;
 }
 
-/* ---- Ranges ---- */
+/* ---- Keys ---- */
 
-static enum step range_read(struct call *call);
-
-/* The right may have ended during the read. */
-static enum step range_fetched(struct call *call)
+void etcd_call_range(struct kv_call *call, const struct kv_range *request,
+                     void (*encode)(struct text *text, const struct kv_row *row, bool is_first))
 {
-    if (!permit_span(call, RIGHT_READ, &call->span)) {
-        return STEP_DONE;
-    }
-    if (call->fetch.lost) {
-        return etcd_call_lost(call, range_read);
-    }
-    struct etcd_op_answer *answer = arena_take_zeros(&call->work, 1, sizeof(*answer));
-    if (answer == NULL) {
-        return etcd_call_fail(call, ETCD_ANSWER_TOO_LARGE);
-    }
-    answer->revision = call->revision = call->fetch.present;
-    select_keys(call->range_request, call->fetch.kvs, call->fetch.count, answer);
-    call->answers = answer;
-    call->n_answers = 1;
-    return STEP_DONE;
+    call->freshness.level = request->serializable ? KV_STALE : KV_CONFIRMED;
+    kv_range(call, request,
+             &(struct kv_list){.encode = encode,
+                               .bytes_enough = ANSWER_BYTES_MAX / 2,
+                               .bytes_max = ANSWER_BYTES_MAX,
+                               .counts = true});
 }
 
-static enum step range_read(struct call *call)
+void etcd_call_txn(struct kv_call *call, const struct kv_branch *request)
 {
-    const struct etcd_range *request = call->range_request;
-
-    arena_clear(&call->work);
-    call->fetch = (struct fetch){.span = call->span,
-                                 .values = select_values(request),
-                                 .keep = select_keep(request),
-                                 .at = request->revision > 0 ? (uint64_t)request->revision : 0,
-                                 .then = range_fetched};
-    return fetch_begin(call);
-}
-
-static enum step range_confirmed(struct call *call)
-{
-    return call->status == 0 ? range_read(call)
-                             : etcd_call_fail(call, etcd_call_error_of_replica(call->status));
-}
-
-static enum step range_begin(struct call *call)
-{
-    const struct etcd_range *request = call->range_request;
-
-    if (request->key.n == 0) {
-        return etcd_call_fail(call, ETCD_EMPTY_KEY);
-    }
-    if (!span_make(&call->arena, request->key, request->range_end, &call->span)) {
-        return etcd_call_fail(call, ETCD_BUSY);
-    }
-    if (!permit_span(call, RIGHT_READ, &call->span)) {
-        return STEP_DONE;
-    }
-    if (request->serializable && !forward_lacks_state(call->loop)) {
-        return range_read(call);
-    }
-    call->resume = range_confirmed;
-    return STEP_CONFIRM;
-}
-
-void etcd_call_range(struct call *call, const struct etcd_range *request)
-{
-    call->range_request = request;
-    call->resume = range_begin;
+    kv_branch(
+        call, request,
+        &(struct kv_branch_options){.txn.bytes_max = ANSWER_BYTES_MAX, .refuses_duplicates = true});
 }
 
 /* ---- Compaction ---- */
 
-static enum step compact_begin(struct call *call);
+static enum kv_step compact_begin(struct kv_call *call);
 
-static enum step compact_replied(struct call *call)
+static enum kv_step compact_replied(struct kv_call *call)
 {
     if (call->status == REPLICA_TOO_EARLY) {
-        return etcd_call_again(call, compact_begin);
+        return kv_too_early(call, compact_begin);
     }
     if (call->status != 0) {
-        return etcd_call_fail(call, call->status == REPLICA_REFUSED
-                                        ? ETCD_COMPACTED
-                                        : etcd_call_error_of_replica(call->status));
+        return kv_fail_with(call, call->status == REPLICA_REFUSED ? KV_COMPACTED : KV_REPLICA,
+                            call->status);
     }
     call->revision = call->reply->revision;
-    return STEP_DONE;
+    return KV_STEP_DONE;
 }
 
-static enum step compact_confirmed(struct call *call)
+static enum kv_step compact_confirmed(struct kv_call *call)
 {
-    uint64_t revision = call->compact_revision;
-
-    if (call->status != 0) {
-        return etcd_call_fail(call, etcd_call_error_of_replica(call->status));
+    if (call->revision > kv_applied(call)) {
+        return kv_fail(call, KV_FUTURE_REVISION);
     }
-    if (revision > etcd_call_applied(call)) {
-        return etcd_call_fail(call, ETCD_FUTURE_REVISION);
-    }
-    if (revision <= etcd_call_floor()) {
-        return etcd_call_fail(call, ETCD_COMPACTED);
-    }
-    call->operation = replica_compact_new(revision);
-    call->resume = compact_replied;
-    return STEP_SUBMIT;
+    return call->revision <= kv_floor(call)
+               ? kv_fail(call, KV_COMPACTED)
+               : kv_submit(call, replica_compact_new(call->revision), compact_replied);
 }
 
-static enum step compact_begin(struct call *call)
+static enum kv_step compact_begin(struct kv_call *call)
 {
-    call->resume = compact_confirmed;
-    return STEP_CONFIRM;
+    return kv_confirm(call, compact_confirmed);
 }
 
-void etcd_call_compact(struct call *call, int64_t revision)
+void etcd_call_compact(struct kv_call *call, int64_t revision)
 {
-    call->compact_revision = revision > 0 ? (uint64_t)revision : 0;
+    call->revision = revision > 0 ? (uint64_t)revision : 0;
     call->resume = compact_begin;
+}
+
+/* ---- Leases ---- */
+
+static enum kv_step ttl_refuse(struct kv_call *call)
+{
+    return etcd_call_fail(call, ETCD_LEASE_TTL_TOO_LARGE);
+}
+
+/* A lease lasts at least one and a half election timeouts, so that it outlasts an election. */
+void etcd_call_lease_grant(struct kv_call *call, int64_t ttl, int64_t id)
+{
+    const int64_t election =
+        (runner_of(call)->loop->server->options.leaderless_ms_max / 2 + 999) / 1000;
+    const int64_t least = election > TTL_MIN ? election : TTL_MIN;
+
+    if (ttl > TTL_MAX) {
+        call->resume = ttl_refuse;
+    } else {
+        kv_lease_grant(call,
+                       &(struct kv_grant){.id = (uint64_t)id,
+                                          .ttl_ms = (uint64_t)(ttl > least ? ttl : least) * 1000});
+    }
+}
+
+void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys)
+{
+    kv_lease_look(call, (uint64_t)id, keys ? SIZE_MAX : 0, false);
+}
+
+/* Clients learn by the absent TTL of a renewal that the lease is over. */
+struct etcd_lease_answer etcd_lease_of(const struct kv_call *call, bool is_look)
+{
+    const struct kv_lease *lease = &call->lease;
+    const int64_t ttl = (int64_t)(lease->ttl_ms / 1000);
+
+    return (struct etcd_lease_answer){.id = lease->id,
+                                      .ttl = !is_look        ? ttl
+                                             : lease->exists ? (int64_t)(lease->left_ms / 1000)
+                                                             : -1,
+                                      .granted_ttl = is_look ? ttl : 0,
+                                      .keys = lease->keys,
+                                      .n_keys = lease->n_keys};
 }

@@ -4,8 +4,6 @@
  * borrows, since the client may go away before. */
 #include "api/etcd/cluster.h"
 
-#include "front/forward.h"
-
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +16,7 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state)
     replica_status(loop->server->options.replica, &ret_state->replica);
     tiers_position_applied(tiers, &position);
     tiers_stats(tiers, &stats);
-    ret_state->header = steps_header(loop, position.revision);
+    ret_state->header = etcd_header_of(loop, position.revision);
     ret_state->db_bytes = stats.warm_used_bytes + stats.warm_free_bytes + stats.cold_bytes;
     ret_state->db_bytes_in_use = stats.warm_used_bytes + stats.cold_live_bytes;
     ret_state->hash = (uint32_t)(position.state_hash ^ position.state_hash >> 32);
@@ -44,19 +42,16 @@ int64_t cluster_compacted(void)
     return floor > 0 ? (int64_t)floor : -1;
 }
 
-static struct steps *steps_of(const struct call *call)
-{
-    return H2O_STRUCT_FROM_MEMBER(struct steps, call, (uintptr_t)call);
-}
-
-void cluster_members(const struct call *call, struct replica_status *ret_status)
+void cluster_members(const struct kv_call *call, struct replica_status *ret_status)
 {
     replica_status(call->replica, ret_status);
 }
 
-const char *cluster_scheme(const struct call *call, enum tls_side side)
+const char *cluster_scheme(const struct kv_call *call, enum tls_side side)
 {
-    return tls_mode(call->loop->server->options.tls, side) == TLS_REQUIRED ? "https://" : "http://";
+    return tls_mode(((const struct runner *)call)->loop->server->options.tls, side) == TLS_REQUIRED
+               ? "https://"
+               : "http://";
 }
 
 static const struct replica_member *member_of(const struct replica_status *status, uint64_t id)
@@ -78,32 +73,38 @@ bool cluster_is_learner(const struct cluster_state *state)
 
 /* ---- The list ---- */
 
-static enum step listed(struct call *call)
+static enum kv_step listed(struct kv_call *call)
 {
-    return call->status == 0 ? STEP_DONE
-                             : etcd_call_fail(call, etcd_call_error_of_replica(call->status));
+    (void)call;
+    return KV_STEP_DONE;
 }
 
-static enum step list(struct call *call)
+static enum kv_step list(struct kv_call *call)
 {
-    call->resume = listed;
-    return STEP_CONFIRM;
+    return kv_fresh(call, listed);
 }
 
-void cluster_list(struct call *call, bool linearizable)
+void cluster_list(struct kv_call *call, bool linearizable)
 {
-    call->resume = linearizable || forward_lacks_state(call->loop) ? list : listed;
+    call->freshness.level = linearizable ? KV_CONFIRMED : KV_STALE;
+    call->resume = list;
 }
 
 /* ---- Changes ---- */
 
-static enum step changed(struct call *call)
+/* call->context. */
+struct member_change {
+    enum replica_operation_type type;
+    uint64_t id;
+};
+
+static enum kv_step changed(struct kv_call *call)
 {
-    enum replica_operation_type type = call->reply->type;
+    const enum replica_operation_type type = ((const struct member_change *)call->context)->type;
 
     switch (call->status) {
     case 0:
-        return STEP_DONE;
+        return KV_STEP_DONE;
     case REPLICA_NOT_LEADER:
         return etcd_call_fail(call, ETCD_NOT_LEADER);
     case REPLICA_NO_MEMBER:
@@ -113,7 +114,7 @@ static enum step changed(struct call *call)
                                     : type == REPLICA_PROMOTE ? ETCD_LEARNER_BEHIND
                                                               : ETCD_BAD_TRANSFEREE);
     default:
-        return etcd_call_fail(call, etcd_call_error_of_replica(call->status));
+        return kv_fail_with(call, KV_REPLICA, call->status);
     }
 }
 
@@ -136,26 +137,17 @@ static enum etcd_error change_check(const struct replica_status *status,
     return type == REPLICA_PROMOTE && is_voter ? ETCD_NO_LEARNER : ETCD_OK;
 }
 
-static enum step change_begin(struct call *call);
-
-static enum step change_confirmed(struct call *call)
+static enum kv_step change_begin(struct kv_call *call)
 {
-    call->member_change.is_confirmed = true;
-    return call->status == 0 ? change_begin(call)
-                             : etcd_call_fail(call, etcd_call_error_of_replica(call->status));
-}
-
-static enum step change_begin(struct call *call)
-{
-    struct request *request = steps_of(call)->request;
+    struct request *request = runner_of(call)->request;
+    const struct member_change *change = call->context;
     struct replica_status status;
 
     cluster_members(call, &status);
-    const struct replica_member *member = member_of(&status, call->member_change.id);
-    const enum etcd_error error = change_check(&status, member, call->member_change.type);
-    if (error != ETCD_OK && status.role == REPLICA_LEADER && !call->member_change.is_confirmed) {
-        call->resume = change_confirmed; /* Another leader may have changed the members */
-        return STEP_CONFIRM;
+    const struct replica_member *member = member_of(&status, change->id);
+    const enum etcd_error error = change_check(&status, member, change->type);
+    if (error != ETCD_OK && status.role == REPLICA_LEADER && !call->is_confirmed) {
+        return kv_confirm(call, change_begin); /* Another leader may have changed the members */
     }
     if (error != ETCD_OK) {
         return etcd_call_fail(call, error);
@@ -166,14 +158,13 @@ static enum step change_begin(struct call *call)
     }
     memcpy(request->change->name, member->name, sizeof(member->name));
     request->no_timeout = true;
-    call->operation = replica_change_new(call->member_change.type, request->change);
-    call->resume = changed;
-    return STEP_SUBMIT;
+    return kv_submit(call, replica_change_new(change->type, request->change), changed);
 }
 
-void cluster_change(struct call *call, enum replica_operation_type type, int64_t id)
+void cluster_change(struct kv_call *call, enum replica_operation_type type, int64_t id)
 {
-    call->member_change.type = type;
-    call->member_change.id = (uint64_t)id;
-    call->resume = change_begin;
+    const struct member_change change = {type, (uint64_t)id};
+
+    call->context = arena_copy(&call->arena, &change, sizeof(change));
+    call->resume = call->context != NULL ? change_begin : kv_fail_memory;
 }

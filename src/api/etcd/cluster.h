@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_ETCD_CLUSTER_H
 #define TIERKV_API_ETCD_CLUSTER_H
 
-#include "api/etcd/steps.h"
+#include "api/etcd/call.h"
 #include "security/tls/tls.h"
 
 /* Clients choose the paths and forms of their requests by the version: three plain numbers. Kubernetes asks
@@ -20,9 +20,9 @@ struct cluster_state {
 
 void cluster_state(struct loop *loop, struct cluster_state *ret_state);
 /* The members, for the answer to one of the calls below. */
-void cluster_members(const struct call *call, struct replica_status *ret_status);
+void cluster_members(const struct kv_call *call, struct replica_status *ret_status);
 /* What their URLs begin with: "https://" if this node requires TLS, else "http://". */
-const char *cluster_scheme(const struct call *call, enum tls_side side);
+const char *cluster_scheme(const struct kv_call *call, enum tls_side side);
 bool cluster_is_learner(const struct cluster_state *state);
 /* Why there is no hash of that revision, for the code 11; NULL: there is one. 0 is the present. */
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision);
@@ -32,9 +32,9 @@ int64_t cluster_compacted(void);
 /* Alarms follow the disk's free space. For the code 12. */
 #define CLUSTER_ALARM_REFUSAL "alarms cannot be raised by a client"
 
-/* These begin a call that is part of struct steps. */
-void cluster_list(struct call *call, bool linearizable);
+/* These begin a call that has a runner. */
+void cluster_list(struct kv_call *call, bool linearizable);
 /* REPLICA_REMOVE, REPLICA_PROMOTE or REPLICA_TRANSFER to the member with that id. Only the leader does it. */
-void cluster_change(struct call *call, enum replica_operation_type type, int64_t id);
+void cluster_change(struct kv_call *call, enum replica_operation_type type, int64_t id);
 
 #endif

@@ -2,8 +2,7 @@
 #include "api/etcd/election.h"
 
 #include "api/etcd/call.h"
-#include "api/etcd/kvs.h"
-#include "api/etcd/permit.h"
+#include "kv/rows.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,9 +14,9 @@
 #define SUFFIX_BYTES  sizeof("/-ffffffffffffffff")
 
 /* The name with something behind it. False: out of memory. */
-static bool name_join(struct call *call, const char *suffix, struct etcd_bytes *ret_key)
+static bool name_join(struct kv_call *call, const char *suffix, struct kv_bytes *ret_key)
 {
-    const struct etcd_bytes name = call->election->name;
+    const struct kv_bytes name = election_of(call)->name;
     size_t n = strlen(suffix);
     char *key = arena_take(&call->arena, name.n + n + 1);
 
@@ -28,14 +27,14 @@ static bool name_join(struct call *call, const char *suffix, struct etcd_bytes *
         memcpy(key, name.at, name.n);
     }
     memcpy(key + name.n, suffix, n + 1);
-    *ret_key = (struct etcd_bytes){key, name.n + n};
+    *ret_key = (struct kv_bytes){key, name.n + n};
     return true;
 }
 
 /* ---- Rights ---- */
 
 /* The lease that a candidate's key names. 0: it is no such key. */
-static int64_t key_lease(struct etcd_bytes key)
+static int64_t key_lease(struct kv_bytes key)
 {
     char suffix[SUFFIX_BYTES] = "", *end;
     size_t at = key.n;
@@ -52,16 +51,16 @@ static int64_t key_lease(struct etcd_bytes key)
 }
 
 /* The right lock is for the keys of candidates. Any other key needs the right write. */
-static bool key_permit(struct call *call)
+static bool key_permit(struct kv_call *call)
 {
-    const struct election *election = call->election;
+    const struct election *election = election_of(call);
     const struct scope scope = scope_key(election->key.at, election->key.n);
     const int64_t lease = key_lease(election->key);
     const bool puts = election->verb != ELECTION_UNLOCK && election->verb != ELECTION_RESIGN;
 
-    return permit(call, RIGHT_LOCK, scope) &&
+    return kv_permit(call, RIGHT_LOCK, scope) &&
            ((lease != 0 && (!puts || lease == election->lease)) ||
-            permit(call, RIGHT_WRITE, scope));
+            kv_permit(call, RIGHT_WRITE, scope));
 }
 
 static unsigned rights_to_wait(const struct election *election)
@@ -70,122 +69,141 @@ static unsigned rights_to_wait(const struct election *election)
 }
 
 /* Only who asks for the leader gets a value. */
-static bool candidates_permit(struct call *call)
+static bool candidates_permit(struct kv_call *call)
 {
-    const struct election *election = call->election;
+    const struct election *election = election_of(call);
     const bool shows = election->verb == ELECTION_LEADER || election->verb == ELECTION_OBSERVE;
 
-    return (!shows || permit_span(call, RIGHT_READ, &election->candidates)) &&
+    return (!shows || kv_permit_span(call, RIGHT_READ, &election->candidates)) &&
            (election->verb == ELECTION_LEADER ||
-            permit_span(call, rights_to_wait(election), &election->candidates));
+            kv_permit_span(call, rights_to_wait(election), &election->candidates));
 }
 
 /* ---- The caller's key ---- */
 
 /* Puts or deletes the key. Except for an unlock, it must have been created at election->revision. */
-static enum step key_write(struct call *call, enum etcd_op_type type,
-                           enum step (*then)(struct call *call))
+static enum kv_step key_write(struct kv_call *call, enum kv_op_type type,
+                              enum kv_step (*then)(struct kv_call *call))
 {
-    struct election *election = call->election;
+    struct election *election = election_of(call);
     size_t n = 0;
 
     if (!key_permit(call)) {
-        return STEP_DONE;
+        return KV_STEP_DONE;
     }
     if (election->verb != ELECTION_UNLOCK) {
-        election->compares[n++] = (struct etcd_compare){
-            .target = ETCD_COMPARE_CREATE, .key = election->key, .number = election->revision};
+        election->compares[n++] = (struct kv_compare){
+            .target = KV_COMPARE_CREATE, .key = election->key, .number = election->revision};
     }
-    if ((type != ETCD_PUT || election->revision != 0) && /* The right lock changes no other key */
-        !caller_has(call->loop, call->caller, RIGHT_WRITE,
-                    scope_key(election->key.at, election->key.n))) {
-        election->compares[n++] = (struct etcd_compare){
-            .target = ETCD_COMPARE_LEASE, .key = election->key, .number = key_lease(election->key)};
+    if ((type != KV_PUT || election->revision != 0) && /* The right lock changes no other key */
+        !kv_has(call, RIGHT_WRITE, scope_key(election->key.at, election->key.n))) {
+        election->compares[n++] = (struct kv_compare){
+            .target = KV_COMPARE_LEASE, .key = election->key, .number = key_lease(election->key)};
     }
     election->op.type = type;
-    if (type == ETCD_PUT) {
-        election->op.put = (struct etcd_put){
+    if (type == KV_PUT) {
+        election->op.put = (struct kv_put){
             .key = election->key, .value = election->value, .lease = election->lease};
     } else {
-        election->op.delete_range = (struct etcd_delete_range){.key = election->key};
+        election->op.delete_range = (struct kv_delete){.key = election->key};
     }
-    election->txn = (struct etcd_txn){
-        .compares = election->compares, .n_compares = n, .success = {&election->op, 1}};
-    etcd_call_txn(call, &election->txn);
+    kv_branch(call,
+              &(struct kv_branch){
+                  .compares = election->compares, .n_compares = n, .success = {&election->op, 1}},
+              &(struct kv_branch_options){.is_permitted = true});
     call->then = then;
-    return STEP_AGAIN;
+    return KV_STEP_AGAIN;
 }
 
-static enum step proclaimed(struct call *call)
+static enum kv_step proclaimed(struct kv_call *call)
 {
-    return call->succeeded ? STEP_DONE : etcd_call_fail(call, ETCD_NOT_ELECTED);
+    return call->result.succeeded ? KV_STEP_DONE : etcd_call_fail(call, ETCD_NOT_ELECTED);
 }
 
 /* ---- The candidates ---- */
 
-static enum step candidates_fetched(struct call *call);
+static enum kv_step candidates_fetched(struct kv_call *call);
 
-static enum step candidates_fetch(struct call *call, uint64_t at)
+static enum kv_step candidates_read(struct kv_call *call);
+
+static enum kv_step candidates_fetch(struct kv_call *call, uint64_t at)
 {
-    if (call->status != 0) {
-        return etcd_call_fail(call, etcd_call_error_of_replica(call->status));
-    }
-    arena_clear(&call->work);
-    call->fetch = (struct fetch){.span = call->election->candidates,
-                                 .values = true,
-                                 .keep = SIZE_MAX,
+    const struct election *election = election_of(call);
+
+    kv_attempt(call, candidates_read);
+    call->fetch = (struct fetch){.span = election->candidates,
                                  .at = at,
+                                 .values = election->verb != ELECTION_LOCK,
+                                 .keep = SIZE_MAX,
+                                 .bytes_max = SIZE_MAX,
                                  .then = candidates_fetched};
     return fetch_begin(call);
 }
 
-static enum step candidates_confirmed(struct call *call)
+static enum kv_step candidates_confirmed(struct kv_call *call)
 {
     return candidates_fetch(call, 0);
 }
 
-static enum step candidates_read(struct call *call)
+static enum kv_step candidates_read(struct kv_call *call)
 {
-    call->resume = candidates_confirmed;
-    return STEP_CONFIRM;
+    return kv_confirm(call, candidates_confirmed);
 }
 
 /* An observer sees each revision, as far as the history has it. */
-static enum step candidates_changed(struct call *call)
+static enum kv_step candidates_changed(struct kv_call *call)
 {
-    return call->election->verb == ELECTION_OBSERVE || call->status != 0
-               ? candidates_fetch(call, call->revision)
-               : candidates_read(call);
-}
-
-/* Waits for a change of this candidate's key; NULL: of any. */
-static enum step candidate_watch(struct call *call, const struct etcd_kv *candidate)
-{
-    struct span *span = arena_copy(&call->work, &call->election->candidates, sizeof(*span));
-
-    if (span == NULL || (candidate != NULL &&
-                         !span_make(&call->work, candidate->key, (struct etcd_bytes){0}, span))) {
-        return etcd_call_fail(call, ETCD_BUSY);
+    switch (call->watch.end) {
+    case KV_WATCH_FAILED:
+        return KV_STEP_DONE;
+    case KV_WATCH_STOPPING:
+        return kv_fail_with(call, KV_REPLICA, REPLICA_SHUTDOWN);
+    case KV_WATCH_RIGHTS:
+        (void)kv_grants_changed(call);
+        return candidates_permit(call) ? KV_STEP_WATCH : KV_STEP_DONE;
+    case KV_WATCH_CHANGED:
+        return election_of(call)->verb == ELECTION_OBSERVE
+                   ? candidates_fetch(call, call->watch.after)
+                   : candidates_read(call);
+    default:
+        return candidates_read(call);
     }
-    call->watched = span;
-    call->watched_rights = rights_to_wait(call->election);
-    call->resume = candidates_changed;
-    return STEP_WATCH;
 }
 
-static enum step leader_watch(struct call *call)
+/* Waits for a change of this candidate's key; NULL: of any. It keeps nothing else of the candidates, since
+ * each of them may be waiting, too. */
+static enum kv_step candidate_watch(struct kv_call *call, const struct kv_row *candidate)
 {
-    return candidate_watch(call, &call->election->leader);
+    struct election *election = election_of(call);
+    struct kv_span *span = &election->watched;
+
+    *span = election->candidates;
+    if (candidate != NULL) {
+        if (!span_make(&call->work, candidate->key, (struct kv_bytes){0}, span)) {
+            return kv_fail_memory(call);
+        }
+        span->from.at = memcpy(election->bounds, span->from.at, span->from.n);
+        span->to.at = memcpy(election->bounds + span->from.n, span->to.at, span->to.n);
+    }
+    kv_attempt(call, NULL);
+    election->view = (struct kv_view){span, 1};
+    call->watch = (struct kv_watch){&election->view, call->revision, UINT64_MAX, KV_WATCH_FAILED};
+    return kv_go(call, candidates_changed, KV_STEP_WATCH);
 }
 
-static enum step leader_tell(struct call *call, const struct etcd_kvs *kvs)
+static enum kv_step leader_watch(struct kv_call *call)
 {
-    struct election *election = call->election;
-    const struct etcd_kv *first = NULL;
+    return candidate_watch(call, &election_of(call)->leader);
+}
+
+static enum kv_step leader_tell(struct kv_call *call, const struct kv_rows *kvs)
+{
+    struct election *election = election_of(call);
+    const struct kv_row *first = NULL;
 
     for (size_t i = 0; i < kvs->n; i++) {
-        if (first == NULL || kvs->kvs[i].create_revision < first->create_revision) {
-            first = &kvs->kvs[i];
+        if (first == NULL || kvs->rows[i].create_revision < first->create_revision) {
+            first = &kvs->rows[i];
         }
     }
     if (first == NULL || first->mod_revision == election->leader.mod_revision) {
@@ -194,62 +212,64 @@ static enum step leader_tell(struct call *call, const struct etcd_kvs *kvs)
     }
     election->leader = *first;
     call->resume = leader_watch;
-    return STEP_DONE;
+    return KV_STEP_DONE;
 }
 
-static enum step turn_wait(struct call *call, const struct etcd_kvs *kvs)
+static enum kv_step turn_wait(struct kv_call *call, const struct kv_rows *kvs)
 {
-    struct election *election = call->election;
-    const struct etcd_kv *own = kvs_find(kvs->kvs, kvs->n, election->key), *before = NULL;
+    struct election *election = election_of(call);
+    const struct kv_row *own = kv_rows_find(kvs->rows, kvs->n, election->key), *before = NULL;
     bool entered = election->entered;
 
     election->entered = true;
     if (own == NULL) {
         call->abandoned = election->key;
         return entered ? etcd_call_fail(call, ETCD_SESSION_EXPIRED)
-                       : key_write(call, ETCD_PUT, candidates_read);
+                       : key_write(call, KV_PUT, candidates_read);
     }
-    if (own->lease != (uint64_t)election->lease && /* It is no candidate's */
-        !permit(call, RIGHT_WRITE, scope_key(own->key.at, own->key.n))) {
+    if (own->claims.lease != (uint64_t)election->lease && /* It is no candidate's */
+        !kv_permit(call, RIGHT_WRITE, scope_key(own->key.at, own->key.n))) {
         call->abandoned.n = 0;
-        return STEP_DONE;
+        return KV_STEP_DONE;
     }
     election->revision = (int64_t)own->create_revision;
     if (!entered && election->verb == ELECTION_CAMPAIGN &&
         bytes_compare(own->value, election->value) != 0) {
-        return key_write(call, ETCD_PUT, candidates_read);
+        return key_write(call, KV_PUT, candidates_read);
     }
     for (size_t i = 0; i < kvs->n; i++) {
-        uint64_t created = kvs->kvs[i].create_revision;
+        uint64_t created = kvs->rows[i].create_revision;
         if (created < own->create_revision &&
             (before == NULL || created > before->create_revision)) {
-            before = &kvs->kvs[i];
+            before = &kvs->rows[i];
         }
     }
-    call->abandoned = before != NULL ? election->key : (struct etcd_bytes){0};
-    return before != NULL ? candidate_watch(call, before) : STEP_DONE;
+    call->abandoned = before != NULL ? election->key : (struct kv_bytes){0};
+    return before != NULL ? candidate_watch(call, before) : KV_STEP_DONE;
 }
 
-static enum step candidates_fetched(struct call *call)
+static enum kv_step candidates_fetched(struct kv_call *call)
 {
-    enum election_verb verb = call->election->verb;
+    enum election_verb verb = election_of(call)->verb;
 
+    (void)kv_grants_changed(call);
     if (!candidates_permit(call)) {
-        return STEP_DONE;
+        return KV_STEP_DONE;
     }
-    if (call->fetch.lost) {
-        return call->fetch.at != 0 ? candidates_read(call) : etcd_call_lost(call, candidates_read);
+    if (call->fetch.is_lost) {
+        return call->fetch.at != 0 ? candidates_read(call) : fetch_lost(call, candidates_read);
     }
     call->revision = call->fetch.revision;
-    return verb == ELECTION_LEADER || verb == ELECTION_OBSERVE ? leader_tell(call, &call->fetch.kvs)
-                                                               : turn_wait(call, &call->fetch.kvs);
+    return verb == ELECTION_LEADER || verb == ELECTION_OBSERVE
+               ? leader_tell(call, &call->fetch.rows)
+               : turn_wait(call, &call->fetch.rows);
 }
 
 /* ---- The beginning ---- */
 
-static enum step keys_name(struct call *call)
+static enum kv_step keys_name(struct kv_call *call)
 {
-    struct election *election = call->election;
+    struct election *election = election_of(call);
     char suffix[SUFFIX_BYTES];
 
     election->lease = election->lease != 0 ? election->lease : (int64_t)call->lease.id;
@@ -261,11 +281,11 @@ static enum step keys_name(struct call *call)
     return candidates_read(call);
 }
 
-static enum step election_begin(struct call *call)
+static enum kv_step election_begin(struct kv_call *call)
 {
-    struct election *election = call->election;
+    struct election *election = election_of(call);
     enum election_verb verb = election->verb;
-    struct etcd_bytes from, to;
+    struct kv_bytes from, to;
 
     if ((verb == ELECTION_PROCLAIM || verb == ELECTION_RESIGN) && election->key.n == 0) {
         return etcd_call_fail(call, ETCD_NO_LEADER_KEY);
@@ -274,29 +294,29 @@ static enum step election_begin(struct call *call)
         return etcd_call_fail(call, ETCD_EMPTY_KEY);
     }
     if (verb == ELECTION_PROCLAIM) {
-        return key_write(call, ETCD_PUT, proclaimed);
+        return key_write(call, KV_PUT, proclaimed);
     }
     if (verb == ELECTION_RESIGN || verb == ELECTION_UNLOCK) {
-        return key_write(call, ETCD_DELETE_RANGE, NULL);
+        return key_write(call, KV_DELETE, NULL);
     }
     if (!name_join(call, "/", &from) || !name_join(call, "0", &to) || /* The byte after the slash */
         !span_make(&call->arena, from, to, &election->candidates)) {
         return etcd_call_fail(call, ETCD_TOO_LARGE);
     }
     if (!candidates_permit(call)) {
-        return STEP_DONE;
+        return KV_STEP_DONE;
     }
     if ((verb == ELECTION_LOCK || verb == ELECTION_CAMPAIGN) && election->lease == 0) {
         etcd_call_lease_grant(call, TTL_DEFAULT_S, 0);
         call->then = keys_name;
-        return STEP_AGAIN;
+        return KV_STEP_AGAIN;
     }
     return keys_name(call);
 }
 
-void etcd_call_election(struct call *call, enum election_verb verb, struct election *election)
+void etcd_call_election(struct kv_call *call, enum election_verb verb, struct election *election)
 {
     election->verb = verb;
-    call->election = election;
+    call->context = election;
     call->resume = election_begin;
 }

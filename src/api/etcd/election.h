@@ -4,16 +4,14 @@
 #ifndef TIERKV_API_ETCD_ELECTION_H
 #define TIERKV_API_ETCD_ELECTION_H
 
-#include "api/etcd/span.h"
-
-struct call;
+#include "kv/call.h"
 
 /* In call->arena. The caller fills in what the request has, and finds the answer here. */
 struct election {
-    struct etcd_bytes name, key, value;
+    struct kv_bytes name, key, value;
     int64_t revision; /* At which the key was created */
     int64_t lease;
-    struct etcd_kv leader; /* The answer of ELECTION_LEADER and ELECTION_OBSERVE */
+    struct kv_row leader; /* The answer of ELECTION_LEADER and ELECTION_OBSERVE */
 
     /* For election.c */
     enum election_verb {
@@ -26,13 +24,19 @@ struct election {
         ELECTION_OBSERVE,  /* The same. After each answer, the call can be run again for the next */
     } verb;
     bool entered; /* The candidate's key was put or found */
-    struct span candidates;
-    struct etcd_compare compares[2];
-    struct etcd_op op;
-    struct etcd_txn txn;
+    struct kv_span candidates, watched;
+    struct kv_view view; /* Of `watched` */
+    char bounds[2 * TIERS_KEY_BYTES_MAX];
+    struct kv_compare compares[2];
+    struct kv_op op;
 };
 
-/* Begins the work, and sets call->election. */
-void etcd_call_election(struct call *call, enum election_verb verb, struct election *election);
+static inline struct election *election_of(const struct kv_call *call)
+{
+    return call->context;
+}
+
+/* Begins the work. */
+void etcd_call_election(struct kv_call *call, enum election_verb verb, struct election *election);
 
 #endif

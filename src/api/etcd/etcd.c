@@ -1,12 +1,12 @@
 /* See etcd.h. Runs on the loop's thread. */
 #include "api/etcd/etcd.h"
 
+#include "api/etcd/call.h"
 #include "api/etcd/cluster.h"
 #include "api/etcd/json_auth.h"
 #include "api/etcd/json_cluster.h"
 #include "api/etcd/json_election.h"
 #include "api/etcd/json_read.h"
-#include "api/etcd/permit.h"
 #include "api/etcd/rights.h"
 #include "api/etcd/run.h"
 #include "api/etcd/sockets.h"
@@ -27,19 +27,19 @@ static void *request_take_room(struct json_reader *reader, size_t size)
     return request;
 }
 
-static void range_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void range_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
-    struct etcd_range *request = request_take_room(reader, sizeof(*request));
+    struct kv_range *request = request_take_room(reader, sizeof(*request));
 
     if (request != NULL) {
         json_read_range(reader, body, request);
-        etcd_call_range(call, request);
+        etcd_call_range(call, request, json_write_listed);
     }
 }
 
-static void txn_begin_json(struct call *call, struct json_reader *reader, const json_t *body)
+static void txn_begin_json(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
-    struct etcd_txn *request = request_take_room(reader, sizeof(*request));
+    struct kv_branch *request = request_take_room(reader, sizeof(*request));
 
     if (request != NULL) {
         json_read_txn(reader, body, request);
@@ -48,121 +48,135 @@ static void txn_begin_json(struct call *call, struct json_reader *reader, const 
 }
 
 /* A put or a delete is a transaction with one operation. */
-static struct etcd_op *one_op(struct call *call, struct json_reader *reader)
+static struct kv_op *one_op(struct kv_call *call, struct json_reader *reader)
 {
-    struct etcd_txn *request = request_take_room(reader, sizeof(*request));
-    struct etcd_op *op = request_take_room(reader, sizeof(*op));
+    struct kv_branch *request = request_take_room(reader, sizeof(*request));
+    struct kv_op *op = request_take_room(reader, sizeof(*op));
 
     if (request == NULL || op == NULL) {
         return NULL;
     }
-    request->success = (struct etcd_ops){.ops = op, .n = 1};
+    request->success = (struct kv_ops){.ops = op, .n = 1};
     etcd_call_txn(call, request);
     return op;
 }
 
-static void put_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void put_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
-    struct etcd_op *op = one_op(call, reader);
+    struct kv_op *op = one_op(call, reader);
 
     if (op != NULL) {
-        op->type = ETCD_PUT;
+        op->type = KV_PUT;
         json_read_put(reader, body, &op->put);
     }
 }
 
-static void delete_range_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void delete_range_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
-    struct etcd_op *op = one_op(call, reader);
+    struct kv_op *op = one_op(call, reader);
 
     if (op != NULL) {
-        op->type = ETCD_DELETE_RANGE;
+        op->type = KV_DELETE;
         json_read_delete_range(reader, body, &op->delete_range);
     }
 }
 
-static void compaction_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void compaction_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     etcd_call_compact(call, json_read_number(reader, body, "revision"));
 }
 
-static void op_write(struct text *text, const struct call *call)
+static void op_write(struct text *text, const struct kv_call *call)
 {
-    json_write_op(text, &call->answers[0]);
+    json_write_op(text, &call->result.answers[0]);
 }
 
-static void range_write(struct text *text, const struct call *call)
+static void range_write(struct text *text, const struct kv_call *call)
 {
-    json_write_range_end(text, &call->answers[0]);
+    text_add_string(text, call->page.n > 0 ? "]" : "");
+    json_write_range_end(text,
+                         &(struct kv_result){.more = call->page.more, .count = call->page.count});
 }
 
-static void txn_write(struct text *text, const struct call *call)
+static void txn_write(struct text *text, const struct kv_call *call)
 {
-    json_write_txn(text, call->succeeded, call->answers, call->n_answers);
+    json_write_txn(text, call->result.succeeded, call->result.answers, call->result.n_answers);
 }
 
 /* ---- Leases ---- */
 
-static void grant_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void grant_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     etcd_call_lease_grant(call, json_read_number(reader, body, "TTL"),
                           json_read_number(reader, body, "ID"));
 }
 
-static void revoke_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void revoke_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
-    etcd_call_lease_revoke(call, json_read_number(reader, body, "ID"));
+    kv_lease_revoke(call, (uint64_t)json_read_number(reader, body, "ID"));
 }
 
-static void keep_alive_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void keep_alive_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
-    etcd_call_lease_keep_alive(call, json_read_number(reader, body, "ID"));
+    kv_lease_renew(call, (uint64_t)json_read_number(reader, body, "ID"));
 }
 
-static void time_to_live_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void time_to_live_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     etcd_call_lease_time_to_live(call, json_read_number(reader, body, "ID"),
                                  json_read_flag(reader, body, "keys"));
 }
 
-static void leases_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void leases_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     (void)reader;
     (void)body;
-    etcd_call_lease_leases(call);
+    kv_lease_list(call, true);
 }
 
-static void lease_write(struct text *text, const struct call *call)
+static void answer_write(struct text *text, const struct etcd_lease_answer *lease)
 {
-    const struct etcd_lease_answer *lease = &call->lease;
-
     json_write_signed(text, "ID", (int64_t)lease->id);
     json_write_signed(text, "TTL", lease->ttl);
     json_write_signed(text, "grantedTTL", lease->granted_ttl);
     json_write_list(text, "keys", lease->keys, lease->n_keys);
 }
 
-static void leases_write(struct text *text, const struct call *call)
+static void lease_write(struct text *text, const struct kv_call *call)
 {
-    for (size_t i = 0; i < call->lease.n_leases; i++) {
+    const struct etcd_lease_answer lease = etcd_lease_of(call, false);
+
+    answer_write(text, &lease);
+}
+
+static void time_to_live_write(struct text *text, const struct kv_call *call)
+{
+    const struct etcd_lease_answer lease = etcd_lease_of(call, true);
+
+    answer_write(text, &lease);
+}
+
+static void leases_write(struct text *text, const struct kv_call *call)
+{
+    for (size_t i = 0; i < call->n_leases; i++) {
         text_add_string(text, i == 0 ? ",\"leases\":[" : ",");
-        json_write_object(text, "ID", (int64_t)call->lease.leases[i]);
+        json_write_object(text, "ID", (int64_t)call->leases[i].id);
     }
-    text_add_string(text, call->lease.n_leases > 0 ? "]" : "");
+    text_add_string(text, call->n_leases > 0 ? "]" : "");
 }
 
 /* ---- Routes ---- */
 
-static const struct run_type range_type = {range_begin, range_write, true, false};
-static const struct run_type put_type = {put_begin, op_write, false, false};
-static const struct run_type delete_range_type = {delete_range_begin, op_write, false, false};
-static const struct run_type txn_type = {txn_begin_json, txn_write, false, false};
-static const struct run_type compaction_type = {compaction_begin, NULL, false, false};
-static const struct run_type grant_type = {grant_begin, lease_write, false, false};
-static const struct run_type revoke_type = {revoke_begin, NULL, false, false};
-static const struct run_type keep_alive_type = {keep_alive_begin, lease_write, false, true};
-static const struct run_type time_to_live_type = {time_to_live_begin, lease_write, false, false};
-static const struct run_type leases_type = {leases_begin, leases_write, false, false};
+static const struct run_type range_type = {range_begin, range_write, false};
+static const struct run_type put_type = {put_begin, op_write, false};
+static const struct run_type delete_range_type = {delete_range_begin, op_write, false};
+static const struct run_type txn_type = {txn_begin_json, txn_write, false};
+static const struct run_type compaction_type = {compaction_begin, NULL, false};
+static const struct run_type grant_type = {grant_begin, lease_write, false};
+static const struct run_type revoke_type = {revoke_begin, NULL, false};
+static const struct run_type keep_alive_type = {keep_alive_begin, lease_write, true};
+static const struct run_type time_to_live_type = {time_to_live_begin, time_to_live_write, false};
+static const struct run_type leases_type = {leases_begin, leases_write, false};
 
 static const struct route {
     const char *path;            /* Behind /v3/ */
@@ -323,7 +337,8 @@ bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char
         return false;
     }
     if (strcmp(code, "unauthenticated") == 0) {
-        run_answer_refusal(req, loop, permit_error(loop, caller_of(req), VERDICT_UNKNOWN), stream);
+        run_answer_refusal(
+            req, loop, etcd_call_error_of_verdict(loop, caller_of(req), VERDICT_UNKNOWN), stream);
         return true;
     }
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {

@@ -17,7 +17,7 @@ static const char *name_member(enum etcd_auth_verb verb)
     return verb == AUTH_USER_GRANT ? "user" : "name";
 }
 
-static void request_begin(struct call *call, struct json_reader *reader, const json_t *body,
+static void request_begin(struct kv_call *call, struct json_reader *reader, const json_t *body,
                           enum etcd_auth_verb verb)
 {
     struct etcd_auth *auth = arena_take_zeros(reader->arena, 1, sizeof(*auth));
@@ -50,7 +50,7 @@ static void request_begin(struct call *call, struct json_reader *reader, const j
 /* ---- Answers ---- */
 
 /* The bytes are UTF-8. */
-static void quoted_write(struct text *text, struct etcd_bytes bytes)
+static void quoted_write(struct text *text, struct kv_bytes bytes)
 {
     text_add_string(text, "\"");
     char *out = text_room(text, JSON_ESCAPE_BYTES * bytes.n + JSON_SLACK_BYTES);
@@ -77,9 +77,9 @@ static void permission_write(struct text *text, const struct etcd_permission *pe
     }
 }
 
-static void answer_write(struct text *text, const struct call *call)
+static void answer_write(struct text *text, const struct kv_call *call)
 {
-    const struct etcd_auth *auth = call->auth;
+    const struct etcd_auth *auth = auth_of(call);
     const char *list = auth->verb == AUTH_USER_LIST ? ",\"users\":[" : ",\"roles\":[";
 
     json_write_flag(text, "enabled", auth->enabled);
@@ -100,7 +100,7 @@ static void answer_write(struct text *text, const struct call *call)
 }
 
 #define BEGIN(verb, method, path, rights)                                                          \
-    static void begin_##verb(struct call *call, struct json_reader *reader, const json_t *body)    \
+    static void begin_##verb(struct kv_call *call, struct json_reader *reader, const json_t *body) \
     {                                                                                              \
         request_begin(call, reader, body, verb);                                                   \
     }

@@ -17,7 +17,7 @@ static void fail(h2o_req_t *req, struct loop *loop, enum etcd_error error)
     run_answer_error(req, loop, etcd_error_code(error), etcd_error_text(error), false);
 }
 
-static void member_write(struct text *text, const struct call *call,
+static void member_write(struct text *text, const struct kv_call *call,
                          const struct replica_member *member)
 {
     json_write_object_begin(text, "ID", member->raft_id);
@@ -35,7 +35,7 @@ static void member_write(struct text *text, const struct call *call,
     text_add_string(text, "}");
 }
 
-static void members_write(struct text *text, const struct call *call)
+static void members_write(struct text *text, const struct kv_call *call)
 {
     struct replica_status status;
 
@@ -47,30 +47,30 @@ static void members_write(struct text *text, const struct call *call)
     text_add_string(text, status.n_members > 0 ? "]" : "");
 }
 
-static void list_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void list_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     cluster_list(call, json_read_flag(reader, body, "linearizable"));
 }
 
-static void move_leader_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void move_leader_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     cluster_change(call, REPLICA_TRANSFER, json_read_number(reader, body, "targetID"));
 }
 
-static void remove_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void remove_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     cluster_change(call, REPLICA_REMOVE, json_read_number(reader, body, "ID"));
 }
 
-static void promote_begin(struct call *call, struct json_reader *reader, const json_t *body)
+static void promote_begin(struct kv_call *call, struct json_reader *reader, const json_t *body)
 {
     cluster_change(call, REPLICA_PROMOTE, json_read_number(reader, body, "ID"));
 }
 
-const struct run_type json_member_remove = {remove_begin, members_write, false, false};
-const struct run_type json_member_promote = {promote_begin, members_write, false, false};
-const struct run_type json_member_list = {list_begin, members_write, false, false};
-const struct run_type json_move_leader = {move_leader_begin, NULL, false, false};
+const struct run_type json_member_remove = {remove_begin, members_write, false};
+const struct run_type json_member_promote = {promote_begin, members_write, false};
+const struct run_type json_member_list = {list_begin, members_write, false};
+const struct run_type json_move_leader = {move_leader_begin, NULL, false};
 
 /* Closes the object, and frees the text. */
 static void object_send(h2o_req_t *req, struct loop *loop, struct text *text)
@@ -116,7 +116,7 @@ static bool is_activation(const json_t *body)
 /* The members of the requests below. False: the request is answered. */
 static bool body_read(h2o_req_t *req, struct loop *loop, int64_t *ret_revision)
 {
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct arena arena = {0};
     struct json_reader reader = {.arena = &arena};
     size_t used;
     json_t *body = json_read_body(&reader, req->entity.base, req->entity.len, &used);

@@ -4,7 +4,7 @@
 #include "api/etcd/election.h"
 #include "api/etcd/json_read.h"
 
-static void request_begin(struct call *call, struct json_reader *reader, const json_t *body,
+static void request_begin(struct kv_call *call, struct json_reader *reader, const json_t *body,
                           enum election_verb verb)
 {
     struct election *election = arena_take_zeros(reader->arena, 1, sizeof(*election));
@@ -23,29 +23,29 @@ static void request_begin(struct call *call, struct json_reader *reader, const j
     etcd_call_election(call, verb, election);
 }
 
-static void lock_write(struct text *text, const struct call *call)
+static void lock_write(struct text *text, const struct kv_call *call)
 {
-    json_write_bytes(text, "key", call->election->key);
+    json_write_bytes(text, "key", election_of(call)->key);
 }
 
-static void campaign_write(struct text *text, const struct call *call)
+static void campaign_write(struct text *text, const struct kv_call *call)
 {
     text_add_string(text, ",\"leader\":");
-    json_write_object_begin(text, "rev", (uint64_t)call->election->revision);
-    json_write_bytes(text, "name", call->election->name);
-    json_write_bytes(text, "key", call->election->key);
-    json_write_signed(text, "lease", call->election->lease);
+    json_write_object_begin(text, "rev", (uint64_t)election_of(call)->revision);
+    json_write_bytes(text, "name", election_of(call)->name);
+    json_write_bytes(text, "key", election_of(call)->key);
+    json_write_signed(text, "lease", election_of(call)->lease);
     text_add_string(text, "}");
 }
 
-static void leader_write(struct text *text, const struct call *call)
+static void leader_write(struct text *text, const struct kv_call *call)
 {
     text_add_string(text, ",\"kv\":");
-    json_write_kv(text, &call->election->leader);
+    json_write_kv(text, &election_of(call)->leader);
 }
 
 #define ENDPOINT(name, verb, write_)                                                               \
-    static void name##_begin(struct call *call, struct json_reader *reader, const json_t *body)    \
+    static void name##_begin(struct kv_call *call, struct json_reader *reader, const json_t *body) \
     {                                                                                              \
         request_begin(call, reader, body, verb);                                                   \
     }                                                                                              \

@@ -147,13 +147,12 @@ bool json_read_flag(struct json_reader *reader, const json_t *object, const char
     return json_is_true(value);
 }
 
-struct etcd_bytes json_read_bytes(struct json_reader *reader, const json_t *object,
-                                  const char *name)
+struct kv_bytes json_read_bytes(struct json_reader *reader, const json_t *object, const char *name)
 {
     static const char alphabet[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_=\r\n";
     const json_t *value = json_member(object, name);
-    struct etcd_bytes bytes = {0};
+    struct kv_bytes bytes = {0};
 
     if (value == NULL) {
         return bytes;
@@ -175,7 +174,7 @@ struct etcd_bytes json_read_bytes(struct json_reader *reader, const json_t *obje
     return bytes;
 }
 
-struct etcd_bytes json_read_text(struct json_reader *reader, const json_t *object, const char *name)
+struct kv_bytes json_read_text(struct json_reader *reader, const json_t *object, const char *name)
 {
     const json_t *value = json_member(object, name);
 
@@ -184,14 +183,14 @@ struct etcd_bytes json_read_text(struct json_reader *reader, const json_t *objec
                    "json: cannot unmarshal the value of \"%s\" into Go value of type string", name);
     }
     if (json_string_length(value) == 0) {
-        return (struct etcd_bytes){0};
+        return (struct kv_bytes){0};
     }
     const char *text =
         arena_copy(reader->arena, json_string_value(value), json_string_length(value));
     if (text == NULL) {
         json_fault(reader, "out of memory");
     }
-    return (struct etcd_bytes){text, text != NULL ? json_string_length(value) : 0};
+    return (struct kv_bytes){text, text != NULL ? json_string_length(value) : 0};
 }
 
 int json_read_enum(struct json_reader *reader, const json_t *object, const char *member,
@@ -221,18 +220,18 @@ int json_read_enum(struct json_reader *reader, const json_t *object, const char 
 
 /* ---- Requests ---- */
 
-void json_read_range(struct json_reader *reader, const json_t *object, struct etcd_range *ret_range)
+void json_read_range(struct json_reader *reader, const json_t *object, struct kv_range *ret_range)
 {
     static const char *const orders[] = {"NONE", "ASCEND", "DESCEND"};
     static const char *const targets[] = {"KEY", "VERSION", "CREATE", "MOD", "VALUE"};
 
-    *ret_range = (struct etcd_range){
+    *ret_range = (struct kv_range){
         .key = json_read_bytes(reader, object, "key"),
         .range_end = json_read_bytes(reader, object, "range_end"),
         .limit = json_read_number(reader, object, "limit"),
         .revision = json_read_number(reader, object, "revision"),
-        .sort_order = (enum etcd_sort_order)ENUM_READ(reader, object, "sort_order", orders),
-        .sort_target = (enum etcd_sort_target)ENUM_READ(reader, object, "sort_target", targets),
+        .sort_order = (enum kv_sort_order)ENUM_READ(reader, object, "sort_order", orders),
+        .sort_target = (enum kv_sort_target)ENUM_READ(reader, object, "sort_target", targets),
         .serializable = json_read_flag(reader, object, "serializable"),
         .keys_only = json_read_flag(reader, object, "keys_only"),
         .count_only = json_read_flag(reader, object, "count_only"),
@@ -242,46 +241,46 @@ void json_read_range(struct json_reader *reader, const json_t *object, struct et
         .max_create_revision = json_read_number(reader, object, "max_create_revision")};
 }
 
-void json_read_put(struct json_reader *reader, const json_t *object, struct etcd_put *ret_put)
+void json_read_put(struct json_reader *reader, const json_t *object, struct kv_put *ret_put)
 {
-    *ret_put = (struct etcd_put){.key = json_read_bytes(reader, object, "key"),
-                                 .value = json_read_bytes(reader, object, "value"),
-                                 .lease = json_read_number(reader, object, "lease"),
-                                 .prev_kv = json_read_flag(reader, object, "prev_kv"),
-                                 .ignore_value = json_read_flag(reader, object, "ignore_value"),
-                                 .ignore_lease = json_read_flag(reader, object, "ignore_lease")};
+    *ret_put = (struct kv_put){.key = json_read_bytes(reader, object, "key"),
+                               .value = json_read_bytes(reader, object, "value"),
+                               .lease = json_read_number(reader, object, "lease"),
+                               .prev_kv = json_read_flag(reader, object, "prev_kv"),
+                               .ignore_value = json_read_flag(reader, object, "ignore_value"),
+                               .ignore_lease = json_read_flag(reader, object, "ignore_lease")};
 }
 
 void json_read_delete_range(struct json_reader *reader, const json_t *object,
-                            struct etcd_delete_range *ret_delete_range)
+                            struct kv_delete *ret_delete_range)
 {
     *ret_delete_range =
-        (struct etcd_delete_range){.key = json_read_bytes(reader, object, "key"),
-                                   .range_end = json_read_bytes(reader, object, "range_end"),
-                                   .prev_kv = json_read_flag(reader, object, "prev_kv")};
+        (struct kv_delete){.key = json_read_bytes(reader, object, "key"),
+                           .range_end = json_read_bytes(reader, object, "range_end"),
+                           .prev_kv = json_read_flag(reader, object, "prev_kv")};
 }
 
 static void compare_read(struct json_reader *reader, const json_t *object,
-                         struct etcd_compare *ret_compare)
+                         struct kv_compare *ret_compare)
 {
     static const char *const results[] = {"EQUAL", "GREATER", "LESS", "NOT_EQUAL"};
     static const char *const targets[] = {"VERSION", "CREATE", "MOD", "VALUE", "LEASE"};
     static const char *const members[] = {"version", "create_revision", "mod_revision", "value",
                                           "lease"};
 
-    *ret_compare = (struct etcd_compare){
-        .result = (enum etcd_compare_result)ENUM_READ(reader, object, "result", results),
-        .target = (enum etcd_compare_target)ENUM_READ(reader, object, "target", targets),
+    *ret_compare = (struct kv_compare){
+        .result = (enum kv_compare_result)ENUM_READ(reader, object, "result", results),
+        .target = (enum kv_compare_target)ENUM_READ(reader, object, "target", targets),
         .key = json_read_bytes(reader, object, "key"),
         .range_end = json_read_bytes(reader, object, "range_end")};
-    if (ret_compare->target == ETCD_COMPARE_VALUE) {
+    if (ret_compare->target == KV_COMPARE_VALUE) {
         ret_compare->value = json_read_bytes(reader, object, "value");
     } else {
         ret_compare->number = json_read_number(reader, object, members[ret_compare->target]);
     }
 }
 
-static void op_read(struct json_reader *reader, const json_t *object, struct etcd_op *ret_op)
+static void op_read(struct json_reader *reader, const json_t *object, struct kv_op *ret_op)
 {
     const json_t *put = json_member(object, "request_put");
     const json_t *range = json_member(object, "request_range");
@@ -289,18 +288,18 @@ static void op_read(struct json_reader *reader, const json_t *object, struct etc
     const json_t *txn = json_member(object, "request_txn");
 
     if (json_is_object(put)) {
-        ret_op->type = ETCD_PUT;
+        ret_op->type = KV_PUT;
         json_read_put(reader, put, &ret_op->put);
     } else if (json_is_object(range)) {
-        ret_op->type = ETCD_RANGE;
+        ret_op->type = KV_RANGE;
         json_read_range(reader, range, &ret_op->range);
     } else if (json_is_object(delete_range)) {
-        ret_op->type = ETCD_DELETE_RANGE;
+        ret_op->type = KV_DELETE;
         json_read_delete_range(reader, delete_range, &ret_op->delete_range);
     } else if (json_is_object(txn) && reader->depth == ETCD_DEPTH_MAX) {
         json_fault(reader, "%s", etcd_error_text(ETCD_NESTED));
     } else if (json_is_object(txn)) {
-        ret_op->type = ETCD_TXN;
+        ret_op->type = KV_BRANCH;
         reader->depth++;
         json_read_txn(reader, txn, &ret_op->txn);
         reader->depth--;
@@ -340,7 +339,7 @@ static void *items_make(struct json_reader *reader, const json_t *object, const 
 }
 
 static void ops_read(struct json_reader *reader, const json_t *object, const char *name,
-                     struct etcd_ops *ret_ops)
+                     struct kv_ops *ret_ops)
 {
     const json_t *list;
 
@@ -350,7 +349,7 @@ static void ops_read(struct json_reader *reader, const json_t *object, const cha
     }
 }
 
-void json_read_txn(struct json_reader *reader, const json_t *object, struct etcd_txn *ret_txn)
+void json_read_txn(struct json_reader *reader, const json_t *object, struct kv_branch *ret_txn)
 {
     const json_t *list;
 

@@ -3,8 +3,8 @@
 #ifndef TIERKV_API_ETCD_JSON_READ_H
 #define TIERKV_API_ETCD_JSON_READ_H
 
-#include "api/etcd/arena.h"
 #include "api/etcd/message.h"
+#include "kv/arena.h"
 
 #include <jansson.h>
 
@@ -25,20 +25,17 @@ const json_t *json_member(const json_t *object, const char *name);
 /* 0, false or nothing if there is no such member. */
 int64_t json_read_number(struct json_reader *reader, const json_t *object, const char *name);
 bool json_read_flag(struct json_reader *reader, const json_t *object, const char *name);
-struct etcd_bytes json_read_bytes(struct json_reader *reader, const json_t *object,
-                                  const char *name);
-struct etcd_bytes json_read_text(struct json_reader *reader, const json_t *object,
-                                 const char *name);
+struct kv_bytes json_read_bytes(struct json_reader *reader, const json_t *object, const char *name);
+struct kv_bytes json_read_text(struct json_reader *reader, const json_t *object, const char *name);
 /* Takes one of the n names, or its number. */
 int json_read_enum(struct json_reader *reader, const json_t *object, const char *member,
                    const char *const *names, int n);
 
-void json_read_range(struct json_reader *reader, const json_t *object,
-                     struct etcd_range *ret_range);
-void json_read_put(struct json_reader *reader, const json_t *object, struct etcd_put *ret_put);
+void json_read_range(struct json_reader *reader, const json_t *object, struct kv_range *ret_range);
+void json_read_put(struct json_reader *reader, const json_t *object, struct kv_put *ret_put);
 void json_read_delete_range(struct json_reader *reader, const json_t *object,
-                            struct etcd_delete_range *ret_delete_range);
-void json_read_txn(struct json_reader *reader, const json_t *object, struct etcd_txn *ret_txn);
+                            struct kv_delete *ret_delete_range);
+void json_read_txn(struct json_reader *reader, const json_t *object, struct kv_branch *ret_txn);
 
 /* Notes a fault with code 3. */
 void json_fault(struct json_reader *reader, const char *format, ...)

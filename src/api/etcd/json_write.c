@@ -51,7 +51,7 @@ void json_write_flag(struct text *text, const char *name, bool flag)
     }
 }
 
-static void base64_write(struct text *text, struct etcd_bytes bytes)
+static void base64_write(struct text *text, struct kv_bytes bytes)
 {
     char *out = text_room(text, (bytes.n + 2) / 3 * 4 + 3); /* The encoder adds a NUL */
 
@@ -63,7 +63,7 @@ static void base64_write(struct text *text, struct etcd_bytes bytes)
     }
 }
 
-void json_write_bytes(struct text *text, const char *name, struct etcd_bytes bytes)
+void json_write_bytes(struct text *text, const char *name, struct kv_bytes bytes)
 {
     if (bytes.n > 0) {
         name_write(text, name);
@@ -71,7 +71,7 @@ void json_write_bytes(struct text *text, const char *name, struct etcd_bytes byt
     }
 }
 
-void json_write_list(struct text *text, const char *name, const struct etcd_bytes *items, size_t n)
+void json_write_list(struct text *text, const char *name, const struct kv_bytes *items, size_t n)
 {
     if (n == 0) {
         return;
@@ -112,7 +112,7 @@ void json_write_header(struct text *text, const struct etcd_header *header)
     text_add_string(text, "}");
 }
 
-void json_write_kv(struct text *text, const struct etcd_kv *kv)
+void json_write_kv(struct text *text, const struct kv_row *kv)
 {
     text_add_string(text, "{\"key\":");
     base64_write(text, kv->key);
@@ -120,11 +120,11 @@ void json_write_kv(struct text *text, const struct etcd_kv *kv)
     json_write_number(text, "mod_revision", kv->mod_revision);
     json_write_number(text, "version", kv->version);
     json_write_bytes(text, "value", kv->value);
-    json_write_signed(text, "lease", (int64_t)kv->lease);
+    json_write_signed(text, "lease", (int64_t)kv->claims.lease);
     text_add_string(text, "}");
 }
 
-static void kvs_write(struct text *text, const char *name, const struct etcd_kvs *kvs)
+static void kvs_write(struct text *text, const char *name, const struct kv_rows *kvs)
 {
     if (kvs->n == 0) {
         return;
@@ -132,62 +132,52 @@ static void kvs_write(struct text *text, const char *name, const struct etcd_kvs
     name_write(text, name);
     for (size_t i = 0; i < kvs->n; i++) {
         text_add_string(text, i == 0 ? "[" : ",");
-        json_write_kv(text, &kvs->kvs[i]);
+        json_write_kv(text, &kvs->rows[i]);
     }
     text_add_string(text, "]");
 }
 
-bool json_write_kvs(struct text *text, const struct etcd_kvs *kvs, size_t *next, size_t bytes_max)
+void json_write_listed(struct text *text, const struct kv_row *row, bool is_first)
 {
-    size_t began = text->n;
-
-    for (; *next < kvs->n && text->n - began < bytes_max && !text->failed; (*next)++) {
-        text_add_string(text, *next == 0 ? ",\"kvs\":[" : ",");
-        json_write_kv(text, &kvs->kvs[*next]);
-    }
-    if (*next < kvs->n && !text->failed) {
-        return false;
-    }
-    text_add_string(text, kvs->n > 0 ? "]" : "");
-    return true;
+    text_add_string(text, is_first ? ",\"kvs\":[" : ",");
+    json_write_kv(text, row);
 }
 
-void json_write_range_end(struct text *text, const struct etcd_op_answer *answer)
+void json_write_range_end(struct text *text, const struct kv_result *answer)
 {
     json_write_flag(text, "more", answer->more);
     json_write_number(text, "count", answer->count);
 }
 
-void json_write_op(struct text *text, const struct etcd_op_answer *answer)
+void json_write_op(struct text *text, const struct kv_result *answer)
 {
     switch (answer->type) {
-    case ETCD_RANGE:
+    case KV_RANGE:
         kvs_write(text, "kvs", &answer->kvs);
         json_write_range_end(text, answer);
         break;
-    case ETCD_PUT:
+    case KV_PUT:
         if (answer->kvs.n > 0) {
             name_write(text, "prev_kv");
-            json_write_kv(text, &answer->kvs.kvs[0]);
+            json_write_kv(text, &answer->kvs.rows[0]);
         }
         break;
-    case ETCD_DELETE_RANGE:
+    case KV_DELETE:
         json_write_number(text, "deleted", answer->count);
         kvs_write(text, "prev_kvs", &answer->kvs);
         break;
-    case ETCD_TXN:
+    case KV_BRANCH:
         json_write_txn(text, answer->succeeded, answer->answers, answer->n_answers);
         break;
     }
 }
 
-void json_write_txn(struct text *text, bool succeeded, const struct etcd_op_answer *answers,
-                    size_t n)
+void json_write_txn(struct text *text, bool succeeded, const struct kv_result *answers, size_t n)
 {
-    static const char *const names[] = {[ETCD_RANGE] = "response_range",
-                                        [ETCD_PUT] = "response_put",
-                                        [ETCD_DELETE_RANGE] = "response_delete_range",
-                                        [ETCD_TXN] = "response_txn"};
+    static const char *const names[] = {[KV_RANGE] = "response_range",
+                                        [KV_PUT] = "response_put",
+                                        [KV_DELETE] = "response_delete_range",
+                                        [KV_BRANCH] = "response_txn"};
 
     json_write_flag(text, "succeeded", succeeded);
     if (n == 0) {

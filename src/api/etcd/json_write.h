@@ -13,21 +13,20 @@ void json_write_number(struct text *text, const char *name, uint64_t number);
 void json_write_signed(struct text *text, const char *name, int64_t number);
 void json_write_flag(struct text *text, const char *name, bool flag);
 /* Leaves empty bytes out. */
-void json_write_bytes(struct text *text, const char *name, struct etcd_bytes bytes);
+void json_write_bytes(struct text *text, const char *name, struct kv_bytes bytes);
 /* Leaves an empty list out. */
-void json_write_list(struct text *text, const char *name, const struct etcd_bytes *items, size_t n);
+void json_write_list(struct text *text, const char *name, const struct kv_bytes *items, size_t n);
 /* The following write objects, without a comma. The first leaves the closing brace out. */
 void json_write_object_begin(struct text *text, const char *name, uint64_t number);
 void json_write_object(struct text *text, const char *name, int64_t number);
-void json_write_kv(struct text *text, const struct etcd_kv *kv);
-/* Members again, each after a comma. The first writes the keys of a range from *next on, up to about so many
- * bytes, and moves *next. Call it until it returns true. */
-bool json_write_kvs(struct text *text, const struct etcd_kvs *kvs, size_t *next, size_t bytes_max);
+void json_write_kv(struct text *text, const struct kv_row *kv);
+/* For kv_list.encode: the member with the keys of a range, without its closing bracket. */
+void json_write_listed(struct text *text, const struct kv_row *row, bool is_first);
+/* Members again, each after a comma. */
 /* What follows the keys of a range. */
-void json_write_range_end(struct text *text, const struct etcd_op_answer *answer);
-void json_write_op(struct text *text, const struct etcd_op_answer *answer);
-void json_write_txn(struct text *text, bool succeeded, const struct etcd_op_answer *answers,
-                    size_t n);
+void json_write_range_end(struct text *text, const struct kv_result *answer);
+void json_write_op(struct text *text, const struct kv_result *answer);
+void json_write_txn(struct text *text, bool succeeded, const struct kv_result *answers, size_t n);
 
 /* A whole object. Older and newer clients look at different members. `stream`: of an answer that may have
  * begun. */

@@ -1,11 +1,9 @@
-/* etcd's requests and answers as plain structs, with the names of etcd's protocol. Whoever speaks a form
- * of it translates from and to these. Bytes belong to the arena of the request. */
+/* What etcd's protocol has beside the requests of the core (kv/request.h), as plain structs. Bytes belong to the
+ * arena of the request. */
 #ifndef TIERKV_API_ETCD_MESSAGE_H
 #define TIERKV_API_ETCD_MESSAGE_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "kv/request.h"
 
 /* X(identifier, gRPC's code, text). Clients compare the texts. */
 #define ETCD_ERRORS(X)                                                                             \
@@ -25,6 +23,9 @@
     X(ETCD_NO_SPACE, 8, "etcdserver: mvcc: database space exceeded")                               \
     X(ETCD_BUSY, 8, "etcdserver: too many requests")                                               \
     X(ETCD_ANSWER_TOO_LARGE, 8, "etcdserver: the answer is too large: set a limit")                \
+    X(ETCD_NO_ROOM, 8,                                                                             \
+      "etcdserver: the answer is too large for the memory of this member (buffers-bytes-max): "    \
+      "set a limit")                                                                               \
     X(ETCD_LEASE_NOT_FOUND, 5, "etcdserver: requested lease not found")                            \
     X(ETCD_LEASE_EXISTS, 9, "etcdserver: lease already exists")                                    \
     X(ETCD_LEASE_TTL_TOO_LARGE, 11, "etcdserver: too large lease TTL")                             \
@@ -84,94 +85,8 @@ enum etcd_error {
 int etcd_error_code(enum etcd_error error);
 const char *etcd_error_text(enum etcd_error error);
 
-struct etcd_bytes {
-    const char *at;
-    size_t n;
-};
-
-struct etcd_kv {
-    struct etcd_bytes key, value;
-    uint64_t create_revision, mod_revision, version, lease;
-};
-
-struct etcd_kvs {
-    struct etcd_kv *kvs;
-    size_t n, capacity;
-};
-
-/* ---- Requests ---- */
-
-enum etcd_sort_order { ETCD_SORT_NONE, ETCD_SORT_ASCEND, ETCD_SORT_DESCEND };
-enum etcd_sort_target {
-    ETCD_SORT_KEY,
-    ETCD_SORT_VERSION,
-    ETCD_SORT_CREATE,
-    ETCD_SORT_MOD,
-    ETCD_SORT_VALUE,
-};
-
-struct etcd_range {
-    struct etcd_bytes key, range_end;
-    int64_t limit, revision;
-    enum etcd_sort_order sort_order;
-    enum etcd_sort_target sort_target;
-    bool serializable, keys_only, count_only;
-    int64_t min_mod_revision, max_mod_revision, min_create_revision, max_create_revision;
-};
-
-struct etcd_put {
-    struct etcd_bytes key, value;
-    int64_t lease;
-    bool prev_kv, ignore_value, ignore_lease;
-};
-
-struct etcd_delete_range {
-    struct etcd_bytes key, range_end;
-    bool prev_kv;
-};
-
-enum etcd_compare_result { ETCD_EQUAL, ETCD_GREATER, ETCD_LESS, ETCD_NOT_EQUAL };
-enum etcd_compare_target {
-    ETCD_COMPARE_VERSION,
-    ETCD_COMPARE_CREATE,
-    ETCD_COMPARE_MOD,
-    ETCD_COMPARE_VALUE,
-    ETCD_COMPARE_LEASE,
-};
-
-struct etcd_compare {
-    enum etcd_compare_result result;
-    enum etcd_compare_target target;
-    struct etcd_bytes key, range_end;
-    struct etcd_bytes value; /* For ETCD_COMPARE_VALUE */
-    int64_t number;          /* For the others */
-};
-
-struct etcd_ops {
-    struct etcd_op *ops;
-    size_t n;
-};
-
-struct etcd_txn {
-    struct etcd_compare *compares;
-    size_t n_compares;
-    struct etcd_ops success, failure;
-};
-
 /* Of transactions inside a transaction. Whoever reads a request checks it. */
 #define ETCD_DEPTH_MAX 32
-
-enum etcd_op_type { ETCD_RANGE, ETCD_PUT, ETCD_DELETE_RANGE, ETCD_TXN };
-
-struct etcd_op {
-    enum etcd_op_type type;
-    union {
-        struct etcd_range range;
-        struct etcd_put put;
-        struct etcd_delete_range delete_range;
-        struct etcd_txn txn;
-    };
-};
 
 /* ---- Users and roles ---- */
 
@@ -206,21 +121,23 @@ enum etcd_permission_type { ETCD_READ, ETCD_WRITE, ETCD_READ_WRITE };
 
 struct etcd_permission {
     enum etcd_permission_type type;
-    struct etcd_bytes key, range_end;
+    struct kv_bytes key, range_end;
 };
 
 /* A request of the Auth service, and its answer. */
 struct etcd_auth {
     enum etcd_auth_verb verb;
-    struct etcd_bytes name; /* Of the user or the role */
-    struct etcd_bytes password, role;
+    struct kv_bytes name; /* Of the user or the role */
+    struct kv_bytes password, role;
     bool no_password, has_permission;
     struct etcd_permission permission;
 
+    const char *password_hash; /* For auth_change.c */
+
     bool enabled;
     uint64_t version;
-    struct etcd_bytes token;
-    struct etcd_bytes *names; /* Of users or roles */
+    struct kv_bytes token;
+    struct kv_bytes *names; /* Of users or roles */
     size_t n_names;
     struct etcd_permission *permissions;
     size_t n_permissions;
@@ -232,26 +149,11 @@ struct etcd_header {
     uint64_t cluster_id, member_id, revision, raft_term;
 };
 
-/* What an operation has done. */
-struct etcd_op_answer {
-    enum etcd_op_type type;
-    uint64_t revision;
-    struct etcd_kvs kvs; /* Of a range; or the earlier ones, if they were asked for */
-    bool more;
-    uint64_t count; /* Of a range; or how many were deleted */
-    /* Of a transaction, which has no revision of its own */
-    bool succeeded;
-    struct etcd_op_answer *answers;
-    size_t n_answers;
-};
-
 struct etcd_lease_answer {
     uint64_t id;
     int64_t ttl, granted_ttl; /* -1: there is no such lease */
-    struct etcd_bytes *keys;
-    size_t n_keys, keys_capacity;
-    uint64_t *leases; /* Of a list */
-    size_t n_leases, leases_capacity;
+    struct kv_bytes *keys;
+    size_t n_keys;
 };
 
 #endif

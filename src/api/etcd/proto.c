@@ -10,7 +10,7 @@ enum { WIRE_NUMBER = 0, WIRE_8_BYTES = 1, WIRE_BYTES = 2, WIRE_4_BYTES = 5 };
 
 /* ---- Reading ---- */
 
-bool proto_number_take(struct etcd_bytes *bytes, uint64_t *ret_number)
+bool proto_number_take(struct kv_bytes *bytes, uint64_t *ret_number)
 {
     uint64_t number = 0;
 
@@ -27,9 +27,9 @@ bool proto_number_take(struct etcd_bytes *bytes, uint64_t *ret_number)
     return false;
 }
 
-bool proto_next(struct etcd_bytes *message, struct proto_field *ret_field)
+bool proto_next(struct kv_bytes *message, struct proto_field *ret_field)
 {
-    struct etcd_bytes rest = *message;
+    struct kv_bytes rest = *message;
     uint64_t tag, length = 0;
 
     if (!proto_number_take(&rest, &tag) || tag >> 3 == 0 || tag > UINT32_MAX) {
@@ -46,7 +46,7 @@ bool proto_next(struct etcd_bytes *message, struct proto_field *ret_field)
         if (!proto_number_take(&rest, &length)) {
             return false;
         }
-        ret_field->bytes = (struct etcd_bytes){rest.at, (size_t)length};
+        ret_field->bytes = (struct kv_bytes){rest.at, (size_t)length};
         break;
     case WIRE_8_BYTES:
     case WIRE_4_BYTES:
@@ -58,7 +58,7 @@ bool proto_next(struct etcd_bytes *message, struct proto_field *ret_field)
     if (length > rest.n) {
         return false;
     }
-    *message = (struct etcd_bytes){rest.at + length, rest.n - (size_t)length};
+    *message = (struct kv_bytes){rest.at + length, rest.n - (size_t)length};
     return true;
 }
 
@@ -101,7 +101,7 @@ char *proto_head_at(char *to, unsigned field, size_t n)
     return to + number_write(to, n);
 }
 
-char *proto_bytes_at(char *to, unsigned field, struct etcd_bytes bytes)
+char *proto_bytes_at(char *to, unsigned field, struct kv_bytes bytes)
 {
     if (bytes.n > 0) {
         to = proto_head_at(to, field, bytes.n);
@@ -125,7 +125,7 @@ void proto_put_number(struct text *text, unsigned field, uint64_t value)
     }
 }
 
-void proto_put_bytes(struct text *text, unsigned field, struct etcd_bytes bytes)
+void proto_put_bytes(struct text *text, unsigned field, struct kv_bytes bytes)
 {
     char *to = text_room(text, PROTO_NUMBER_BYTES + bytes.n);
 
@@ -136,7 +136,7 @@ void proto_put_bytes(struct text *text, unsigned field, struct etcd_bytes bytes)
 
 void proto_put_string(struct text *text, unsigned field, const char *string)
 {
-    proto_put_bytes(text, field, (struct etcd_bytes){string, strlen(string)});
+    proto_put_bytes(text, field, (struct kv_bytes){string, strlen(string)});
 }
 
 /* Most inner messages are shorter than 128 bytes, so that one byte is kept free for the length. */

@@ -34,7 +34,7 @@ static bool type_check(struct proto_reader *reader, const struct proto_field *fi
     return false;
 }
 
-bool proto_read_field(struct proto_reader *reader, struct etcd_bytes *message, const char *types,
+bool proto_read_field(struct proto_reader *reader, struct kv_bytes *message, const char *types,
                       struct proto_field *ret_field)
 {
     if (!proto_next(message, ret_field)) {
@@ -44,15 +44,15 @@ bool proto_read_field(struct proto_reader *reader, struct etcd_bytes *message, c
     return at >= strlen(types) || type_check(reader, ret_field, types[at]);
 }
 
-void proto_read_end(struct proto_reader *reader, struct etcd_bytes rest)
+void proto_read_end(struct proto_reader *reader, struct kv_bytes rest)
 {
     if (rest.n > 0) {
         proto_fault(reader, CODE_INTERNAL, "grpc: error unmarshalling request: unexpected EOF");
     }
 }
 
-void proto_read_numbers(struct proto_reader *reader, struct etcd_bytes message,
-                        int64_t *ret_numbers, size_t n)
+void proto_read_numbers(struct proto_reader *reader, struct kv_bytes message, int64_t *ret_numbers,
+                        size_t n)
 {
     struct proto_field field;
 
@@ -80,10 +80,10 @@ static unsigned sort_read(struct proto_reader *reader, uint64_t value, unsigned 
     return (unsigned)value;
 }
 
-void proto_read_range(struct proto_reader *reader, struct etcd_bytes message,
-                      struct etcd_range *ret_range)
+void proto_read_range(struct proto_reader *reader, struct kv_bytes message,
+                      struct kv_range *ret_range)
 {
-    struct etcd_range range = {0};
+    struct kv_range range = {0};
     struct proto_field field;
 
     while (proto_read_field(reader, &message, "bbnnnnnnnnnnn", &field)) {
@@ -101,10 +101,10 @@ void proto_read_range(struct proto_reader *reader, struct etcd_bytes message,
             range.revision = (int64_t)field.value;
             break;
         case PROTO_NUMBER(5):
-            range.sort_order = sort_read(reader, field.value, ETCD_SORT_DESCEND);
+            range.sort_order = sort_read(reader, field.value, KV_SORT_DESCEND);
             break;
         case PROTO_NUMBER(6):
-            range.sort_target = sort_read(reader, field.value, ETCD_SORT_VALUE);
+            range.sort_target = sort_read(reader, field.value, KV_SORT_VALUE);
             break;
         case PROTO_NUMBER(7):
             range.serializable = field.value != 0;
@@ -135,10 +135,9 @@ void proto_read_range(struct proto_reader *reader, struct etcd_bytes message,
     *ret_range = range;
 }
 
-void proto_read_put(struct proto_reader *reader, struct etcd_bytes message,
-                    struct etcd_put *ret_put)
+void proto_read_put(struct proto_reader *reader, struct kv_bytes message, struct kv_put *ret_put)
 {
-    struct etcd_put put = {0};
+    struct kv_put put = {0};
     struct proto_field field;
 
     while (proto_read_field(reader, &message, "bbnnnn", &field)) {
@@ -169,10 +168,10 @@ void proto_read_put(struct proto_reader *reader, struct etcd_bytes message,
     *ret_put = put;
 }
 
-void proto_read_delete_range(struct proto_reader *reader, struct etcd_bytes message,
-                             struct etcd_delete_range *ret_delete_range)
+void proto_read_delete_range(struct proto_reader *reader, struct kv_bytes message,
+                             struct kv_delete *ret_delete_range)
 {
-    struct etcd_delete_range delete_range = {0};
+    struct kv_delete delete_range = {0};
     struct proto_field field;
 
     while (proto_read_field(reader, &message, "bbn", &field)) {
@@ -206,18 +205,18 @@ static unsigned enum_read(struct proto_reader *reader, uint64_t value, unsigned 
 }
 
 /* The value stands in one of the fields 4 to 8, in the order of the targets. Another target's counts as 0. */
-static void compare_read(struct proto_reader *reader, struct etcd_bytes message,
-                         struct etcd_compare *ret_compare)
+static void compare_read(struct proto_reader *reader, struct kv_bytes message,
+                         struct kv_compare *ret_compare)
 {
     struct proto_field field, value = {0};
 
     while (proto_read_field(reader, &message, "nnbnnnbn", &field)) {
         switch (field.tag) {
         case PROTO_NUMBER(1):
-            ret_compare->result = enum_read(reader, field.value, ETCD_NOT_EQUAL);
+            ret_compare->result = enum_read(reader, field.value, KV_NOT_EQUAL);
             break;
         case PROTO_NUMBER(2):
-            ret_compare->target = enum_read(reader, field.value, ETCD_COMPARE_LEASE);
+            ret_compare->target = enum_read(reader, field.value, KV_COMPARE_LEASE);
             break;
         case PROTO_BYTES(3):
             ret_compare->key = field.bytes;
@@ -246,7 +245,7 @@ static void compare_read(struct proto_reader *reader, struct etcd_bytes message,
     }
 }
 
-static void op_read(struct proto_reader *reader, struct etcd_bytes message, struct etcd_op *ret_op)
+static void op_read(struct proto_reader *reader, struct kv_bytes message, struct kv_op *ret_op)
 {
     struct proto_field field, request = {0};
 
@@ -258,19 +257,19 @@ static void op_read(struct proto_reader *reader, struct etcd_bytes message, stru
     proto_read_end(reader, message);
     switch (request.tag) {
     case PROTO_BYTES(1):
-        ret_op->type = ETCD_RANGE;
+        ret_op->type = KV_RANGE;
         proto_read_range(reader, request.bytes, &ret_op->range);
         break;
     case PROTO_BYTES(2):
-        ret_op->type = ETCD_PUT;
+        ret_op->type = KV_PUT;
         proto_read_put(reader, request.bytes, &ret_op->put);
         break;
     case PROTO_BYTES(3):
-        ret_op->type = ETCD_DELETE_RANGE;
+        ret_op->type = KV_DELETE;
         proto_read_delete_range(reader, request.bytes, &ret_op->delete_range);
         break;
     case PROTO_BYTES(4):
-        ret_op->type = ETCD_TXN;
+        ret_op->type = KV_BRANCH;
         reader->depth++;
         proto_read_txn(reader, request.bytes, &ret_op->txn);
         reader->depth--;
@@ -282,7 +281,7 @@ static void op_read(struct proto_reader *reader, struct etcd_bytes message, stru
 }
 
 /* Makes room for what the message has of each of the fields 1 to 3. */
-static bool txn_open(struct proto_reader *reader, struct etcd_bytes message, struct etcd_txn *txn)
+static bool txn_open(struct proto_reader *reader, struct kv_bytes message, struct kv_branch *txn)
 {
     size_t counts[3] = {0};
     struct proto_field field;
@@ -313,12 +312,11 @@ static bool txn_open(struct proto_reader *reader, struct etcd_bytes message, str
     return true;
 }
 
-void proto_read_txn(struct proto_reader *reader, struct etcd_bytes message,
-                    struct etcd_txn *ret_txn)
+void proto_read_txn(struct proto_reader *reader, struct kv_bytes message, struct kv_branch *ret_txn)
 {
     struct proto_field field;
 
-    *ret_txn = (struct etcd_txn){0};
+    *ret_txn = (struct kv_branch){0};
     if (!txn_open(reader, message, ret_txn)) {
         return;
     }
@@ -341,7 +339,7 @@ void proto_read_txn(struct proto_reader *reader, struct etcd_bytes message,
 
 /* ---- Users and roles ---- */
 
-static void permission_read(struct proto_reader *reader, struct etcd_bytes message,
+static void permission_read(struct proto_reader *reader, struct kv_bytes message,
                             struct etcd_permission *permission)
 {
     struct proto_field field;
@@ -361,7 +359,7 @@ static void permission_read(struct proto_reader *reader, struct etcd_bytes messa
     proto_read_end(reader, message);
 }
 
-void proto_read_auth(struct proto_reader *reader, struct etcd_bytes message, struct etcd_auth *auth)
+void proto_read_auth(struct proto_reader *reader, struct kv_bytes message, struct etcd_auth *auth)
 {
     static const char *const types[AUTH_VERBS_N] = {
         [AUTH_AUTHENTICATE] = "bb", [AUTH_USER_GET] = "b",        [AUTH_USER_ADD] = "bbbb",

@@ -21,14 +21,14 @@ void proto_write_header(struct text *text, const struct etcd_header *header)
 /* ---- Keys ---- */
 
 /* Without the head of the inner message. */
-static size_t kv_size(const struct etcd_kv *kv)
+static size_t kv_size(const struct kv_row *kv)
 {
     return proto_bytes_size(1, kv->key.n) + proto_number_size(2, kv->create_revision) +
            proto_number_size(3, kv->mod_revision) + proto_number_size(4, kv->version) +
-           proto_bytes_size(5, kv->value.n) + proto_number_size(6, kv->lease);
+           proto_bytes_size(5, kv->value.n) + proto_number_size(6, kv->claims.lease);
 }
 
-void proto_write_kv(struct text *text, unsigned field, const struct etcd_kv *kv)
+void proto_write_kv(struct text *text, unsigned field, const struct kv_row *kv)
 {
     size_t size = kv_size(kv);
     char *to = text_room(text, PROTO_NUMBER_BYTES + size), *begin = to;
@@ -42,58 +42,43 @@ void proto_write_kv(struct text *text, unsigned field, const struct etcd_kv *kv)
     to = proto_number_at(to, 3, kv->mod_revision);
     to = proto_number_at(to, 4, kv->version);
     to = proto_bytes_at(to, 5, kv->value);
-    to = proto_number_at(to, 6, kv->lease);
+    to = proto_number_at(to, 6, kv->claims.lease);
     text->n += (size_t)(to - begin);
 }
 
-size_t proto_kvs_bytes(const struct etcd_kvs *kvs)
+void proto_write_listed(struct text *text, const struct kv_row *row, bool is_first)
 {
-    size_t bytes = 0;
-
-    for (size_t i = 0; i < kvs->n; i++) {
-        bytes += PROTO_NUMBER_BYTES + kv_size(&kvs->kvs[i]);
-    }
-    return bytes;
+    (void)is_first;
+    proto_write_kv(text, 2, row);
 }
 
-bool proto_write_kvs(struct text *text, const struct etcd_kvs *kvs, size_t *next, size_t bytes_max)
-{
-    size_t began = text->n;
-
-    for (; *next < kvs->n && text->n - began < bytes_max && !text->failed; (*next)++) {
-        proto_write_kv(text, 2, &kvs->kvs[*next]);
-    }
-    return *next == kvs->n || text->failed;
-}
-
-void proto_write_range_end(struct text *text, const struct etcd_op_answer *answer)
+void proto_write_range_end(struct text *text, const struct kv_result *answer)
 {
     proto_put_number(text, 3, answer->more);
     proto_put_number(text, 4, answer->count);
 }
 
-void proto_write_op(struct text *text, const struct etcd_op_answer *answer)
+void proto_write_op(struct text *text, const struct kv_result *answer)
 {
-    unsigned field = answer->type == ETCD_DELETE_RANGE ? 3 : 2;
+    unsigned field = answer->type == KV_DELETE ? 3 : 2;
 
-    if (answer->type == ETCD_DELETE_RANGE) {
+    if (answer->type == KV_DELETE) {
         proto_put_number(text, 2, answer->count);
     }
     for (size_t i = 0; i < answer->kvs.n; i++) {
-        proto_write_kv(text, field, &answer->kvs.kvs[i]);
+        proto_write_kv(text, field, &answer->kvs.rows[i]);
     }
-    if (answer->type == ETCD_RANGE) {
+    if (answer->type == KV_RANGE) {
         proto_write_range_end(text, answer);
-    } else if (answer->type == ETCD_TXN) {
+    } else if (answer->type == KV_BRANCH) {
         proto_write_txn(text, answer->succeeded, answer->answers, answer->n_answers);
     }
 }
 
-void proto_write_txn(struct text *text, bool succeeded, const struct etcd_op_answer *answers,
-                     size_t n)
+void proto_write_txn(struct text *text, bool succeeded, const struct kv_result *answers, size_t n)
 {
     static const unsigned fields[] = {
-        [ETCD_RANGE] = 1, [ETCD_PUT] = 2, [ETCD_DELETE_RANGE] = 3, [ETCD_TXN] = 4};
+        [KV_RANGE] = 1, [KV_PUT] = 2, [KV_DELETE] = 3, [KV_BRANCH] = 4};
 
     proto_put_number(text, 2, succeeded);
     for (size_t i = 0; i < n; i++) {
@@ -119,11 +104,11 @@ void proto_write_lease(struct text *text, const struct etcd_lease_answer *lease)
     }
 }
 
-void proto_write_leases(struct text *text, const struct etcd_lease_answer *lease)
+void proto_write_leases(struct text *text, const struct kv_lease *leases, size_t n)
 {
-    for (size_t i = 0; i < lease->n_leases; i++) {
+    for (size_t i = 0; i < n; i++) {
         size_t status = proto_begin(text, 2);
-        proto_put_number(text, 1, lease->leases[i]);
+        proto_put_number(text, 1, leases[i].id);
         proto_end(text, status);
     }
 }

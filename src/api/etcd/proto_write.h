@@ -7,20 +7,15 @@
 
 void proto_write_header(struct text *text, const struct etcd_header *header);
 /* One key and value as that field. */
-void proto_write_kv(struct text *text, unsigned field, const struct etcd_kv *kv);
-/* The keys of a range from *next on, up to about so many bytes; moves *next. Call it until it returns
- * true. */
-bool proto_write_kvs(struct text *text, const struct etcd_kvs *kvs, size_t *next, size_t bytes_max);
+void proto_write_kv(struct text *text, unsigned field, const struct kv_row *kv);
+/* For kv_list.encode. */
+void proto_write_listed(struct text *text, const struct kv_row *row, bool is_first);
 /* What follows the keys of a range. */
-void proto_write_range_end(struct text *text, const struct etcd_op_answer *answer);
-void proto_write_op(struct text *text, const struct etcd_op_answer *answer);
-void proto_write_txn(struct text *text, bool succeeded, const struct etcd_op_answer *answers,
-                     size_t n);
+void proto_write_range_end(struct text *text, const struct kv_result *answer);
+void proto_write_op(struct text *text, const struct kv_result *answer);
+void proto_write_txn(struct text *text, bool succeeded, const struct kv_result *answers, size_t n);
 void proto_write_lease(struct text *text, const struct etcd_lease_answer *lease);
-void proto_write_leases(struct text *text, const struct etcd_lease_answer *lease);
+void proto_write_leases(struct text *text, const struct kv_lease *leases, size_t n);
 void proto_write_auth(struct text *text, const struct etcd_auth *auth);
-
-/* About how many bytes proto_write_kvs() writes in all. Not less */
-size_t proto_kvs_bytes(const struct etcd_kvs *kvs);
 
 #endif

@@ -12,7 +12,7 @@
 static _Thread_local size_t loop_bytes;
 
 struct renewal {
-    struct steps steps; /* First */
+    struct runner runner; /* First */
     struct renewals *renewals;
     h2o_linklist_t link;
     bool done; /* Its answer waits for those before it */
@@ -30,8 +30,8 @@ static void renewal_free(struct renewal *renewal)
 {
     h2o_linklist_unlink(&renewal->link);
     renewal->renewals->n_running--;
-    steps_close(&renewal->steps);
-    request_leave(renewal->steps.request);
+    runner_close(&renewal->runner);
+    request_leave(renewal->runner.request);
     free(renewal);
 }
 
@@ -44,23 +44,24 @@ static void answers_send(struct renewals *renewals)
             return;
         }
         if (!renewals->ended) {
-            const struct call *call = &renewal->steps.call;
-            const struct etcd_header header = steps_header(renewals->loop, call->revision);
-            renewals->form->send(renewals, &header, &call->lease);
+            const struct kv_call *call = &renewal->runner.call;
+            const struct etcd_header header = etcd_header_of(renewals->loop, call->revision);
+            const struct etcd_lease_answer lease = etcd_lease_of(call, false);
+            renewals->form->send(renewals, &header, &lease);
         }
         next = link->next;
         renewal_free(renewal);
     }
 }
 
-static void renewed(struct steps *steps)
+static void renewed(struct runner *runner)
 {
-    struct renewal *renewal = (struct renewal *)steps;
+    struct renewal *renewal = (struct renewal *)runner;
     struct renewals *renewals = renewal->renewals;
 
-    request_take(steps->request);
-    if (steps->call.error != ETCD_OK) {
-        stream_end(renewals, steps->call.error);
+    request_take(runner->request);
+    if (runner->call.error != KV_OK) {
+        stream_end(renewals, etcd_call_error(&runner->call));
     }
     renewal->done = true;
     answers_send(renewals);
@@ -91,9 +92,10 @@ static void renewal_begin(struct renewals *renewals, int64_t id)
     h2o_linklist_insert(&renewals->running, &renewal->link);
     renewals->n_running++;
     request->caller = renewals->caller;
-    steps_open(&renewal->steps, request, renewed);
-    etcd_call_lease_keep_alive(&renewal->steps.call, id);
-    steps_run(&renewal->steps);
+    request->own = renewal;
+    runner_open(&renewal->runner, request, renewed);
+    kv_lease_renew(&renewal->runner.call, (uint64_t)id);
+    runner_run(&renewal->runner);
 }
 
 /* When half of the ids are taken, the others move to a smaller text. */

@@ -6,7 +6,7 @@
 #ifndef TIERKV_API_ETCD_RENEWALS_H
 #define TIERKV_API_ETCD_RENEWALS_H
 
-#include "api/etcd/steps.h"
+#include "api/etcd/call.h"
 #include "base/text.h"
 
 struct renewals;

@@ -1,8 +1,8 @@
 /* See rights.h. The most frequent calls come first. */
 #include "api/etcd/rights.h"
 
+#include "api/etcd/call.h"
 #include "api/etcd/etcd.h"
-#include "api/etcd/permit.h"
 #include "http/websocket.h"
 
 #include <string.h>

@@ -3,15 +3,12 @@
  * Failures: the server itself gives up a request that waits too long, or for which there is no room: refused(). */
 #include "api/etcd/rpc.h"
 
-#include "api/etcd/permit.h"
+#include "api/etcd/call.h"
 #include "api/etcd/rights.h"
 #include "api/etcd/rpc_private.h"
 #include "http/buffers.h"
 
 #include <string.h>
-
-/* Writing so many takes less than a millisecond, if no value is larger. */
-#define KEYS_BYTES_AT_ONCE (256u << 10)
 
 /* ---- Methods ---- */
 
@@ -72,7 +69,7 @@ static void admit(struct grpc_call *call)
     }
     const enum verdict verdict = gate_check(call->loop, &call->caller, row, post, path);
     if (verdict != VERDICT_ALLOWED) {
-        rpc_fail(call, permit_error(call->loop, &call->caller, verdict));
+        rpc_fail(call, etcd_call_error_of_verdict(call->loop, &call->caller, verdict));
     }
 }
 
@@ -104,79 +101,63 @@ void *rpc_room(struct proto_reader *reader, size_t size)
     return room;
 }
 
-static void answer_end(struct rpc *rpc)
-{
-    if (rpc->type->write != NULL) {
-        rpc->type->write(rpc->out, &rpc->steps.call);
-    }
-    grpc_message_end(rpc->call);
-    if (rpc->call->method->sent == NULL) {
-        request_take(rpc->steps.request);
-        grpc_end(rpc->call, 0, NULL);
-    } else {
-        rpc_sent(rpc->call);
-    }
-}
-
 void rpc_sent(struct grpc_call *call)
 {
     struct rpc *rpc = call->own;
 
-    if (rpc->out != NULL && rpc->steps.request->waits && grpc_has_room(call)) {
-        rpc->out = NULL;
-        steps_run(&rpc->steps);
+    if (rpc->has_answered && rpc->runner.request->waits && grpc_has_room(call)) {
+        rpc->has_answered = false;
+        runner_run(&rpc->runner);
     }
 }
 
-static void keys_go_on(h2o_timeout_entry_t *entry);
-
-/* Other requests get their turn between the parts. */
-static void keys_write(struct rpc *rpc)
+/* A large answer stays counted until it has left. */
+static void fields_write(struct rpc *rpc, struct text *out)
 {
-    if (proto_write_kvs(rpc->out, &rpc->steps.call.answers[0].kvs, &rpc->next_key,
-                        KEYS_BYTES_AT_ONCE)) {
-        answer_end(rpc);
-    } else {
-        steps_pause(&rpc->steps, keys_go_on);
-    }
-}
+    struct kv_call *call = &rpc->runner.call;
+    struct text text = {0};
 
-static void keys_go_on(h2o_timeout_entry_t *entry)
-{
-    struct rpc *rpc = H2O_STRUCT_FROM_MEMBER(struct rpc, steps.again, entry);
-
-    if (rpc->steps.request->waits) {
-        keys_write(rpc);
-    }
-}
-
-/* The core holds a copy of what it has read, so that the answer is not larger. */
-static bool has_room(const struct rpc *rpc)
-{
-    size_t bytes = rpc->steps.call.work.bytes;
-
-    return bytes < BUFFERS_LARGE_BYTES || buffers_admit(rpc->steps.loop, bytes);
-}
-
-static void done(struct steps *steps)
-{
-    struct rpc *rpc = (struct rpc *)steps;
-
-    if (steps->call.error == ETCD_OK && !has_room(rpc)) {
-        (void)etcd_call_fail(&steps->call, ETCD_BUSY);
-    }
-    if (steps->call.error != ETCD_OK) {
-        request_take(steps->request);
-        rpc_fail(rpc->call, steps->call.error);
+    if (call->txn.answer_bytes < BUFFERS_LARGE_BYTES) {
+        rpc->type->write(out, call);
         return;
     }
-    const struct etcd_header header = steps_header(steps->loop, steps->call.revision);
-    rpc->out = grpc_message_begin(rpc->call);
-    proto_write_header(rpc->out, &header);
-    if (rpc->type->keys) {
-        keys_write(rpc);
+    (void)text_room(&text, call->txn.answer_bytes);
+    rpc->type->write(&text, call);
+    struct blob *blob = kv_call_blob(call, &text);
+    if (blob != NULL) {
+        grpc_message_add_blob(rpc->call, blob);
+    }
+    out->failed |= blob == NULL;
+    blob_release(blob);
+}
+
+static void done(struct runner *runner)
+{
+    struct rpc *rpc = (struct rpc *)runner;
+    struct kv_call *call = &runner->call;
+
+    if (call->error != KV_OK) {
+        rpc_fail(rpc->call, etcd_call_error(call));
+        request_take(runner->request);
+        return;
+    }
+    const struct etcd_header header = etcd_header_of(runner->loop, call->revision);
+    struct text *out = grpc_message_begin(rpc->call);
+    proto_write_header(out, &header);
+    if (call->page.blob != NULL) {
+        grpc_message_add_blob(rpc->call, call->page.blob);
+    }
+    if (rpc->type->write != NULL) {
+        fields_write(rpc, out);
+    }
+    grpc_message_end(rpc->call);
+    if (rpc->call->method->sent == NULL) {
+        kv_call_answered(call);
+        request_take(runner->request);
+        grpc_end(rpc->call, 0, NULL);
     } else {
-        answer_end(rpc);
+        rpc->has_answered = true;
+        rpc_sent(rpc->call);
     }
 }
 
@@ -200,25 +181,27 @@ void rpc_message(struct grpc_call *call, const void *bytes, size_t n)
         return;
     }
     request->caller = &call->caller;
-    steps_open(&rpc->steps, request, done);
+    request->own = rpc;
+    runner_open(&rpc->runner, request, done);
+    etcd_call_open(&rpc->runner.call);
     rpc->call = call;
     rpc->type = &((const struct rpc_method *)call->method)->type;
-    struct proto_reader reader = {.arena = &rpc->steps.call.arena};
-    rpc->type->begin(&rpc->steps.call, &reader, (struct etcd_bytes){bytes, n});
+    struct proto_reader reader = {.arena = &rpc->runner.call.arena};
+    rpc->type->begin(&rpc->runner.call, &reader, (struct kv_bytes){bytes, n});
     if (reader.code != 0) {
         request_take(request);
         grpc_end(call, reader.code, reader.fault);
         return;
     }
-    steps_run(&rpc->steps);
+    runner_run(&rpc->runner);
 }
 
 void rpc_closed(struct grpc_call *call)
 {
     struct rpc *rpc = call->own;
 
-    if (rpc->steps.request != NULL) {
-        steps_close(&rpc->steps);
-        request_leave(rpc->steps.request);
+    if (rpc->runner.request != NULL) {
+        runner_close(&rpc->runner);
+        request_leave(rpc->runner.request);
     }
 }

@@ -12,7 +12,7 @@ static void url_write(struct text *text, unsigned field, const char *scheme, con
     proto_put_string(text, field, url);
 }
 
-static void members_write(struct text *text, const struct call *call)
+static void members_write(struct text *text, const struct kv_call *call)
 {
     struct replica_status status;
 
@@ -31,7 +31,7 @@ static void members_write(struct text *text, const struct call *call)
     }
 }
 
-static void list_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void list_begin(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message)
 {
     int64_t linearizable;
 
@@ -39,7 +39,7 @@ static void list_begin(struct call *call, struct proto_reader *reader, struct et
     cluster_list(call, linearizable != 0);
 }
 
-static void remove_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void remove_begin(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message)
 {
     int64_t id;
 
@@ -47,7 +47,8 @@ static void remove_begin(struct call *call, struct proto_reader *reader, struct 
     cluster_change(call, REPLICA_REMOVE, id);
 }
 
-static void promote_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void promote_begin(struct kv_call *call, struct proto_reader *reader,
+                          struct kv_bytes message)
 {
     int64_t id;
 
@@ -56,9 +57,9 @@ static void promote_begin(struct call *call, struct proto_reader *reader, struct
 }
 
 const struct rpc_method rpc_cluster_methods[] = {
-    RPC_CALL("/etcdserverpb.Cluster/MemberList", list_begin, members_write, false),
-    RPC_CALL("/etcdserverpb.Cluster/MemberRemove", remove_begin, members_write, false),
-    RPC_CALL("/etcdserverpb.Cluster/MemberPromote", promote_begin, members_write, false),
+    RPC_CALL("/etcdserverpb.Cluster/MemberList", list_begin, members_write),
+    RPC_CALL("/etcdserverpb.Cluster/MemberRemove", remove_begin, members_write),
+    RPC_CALL("/etcdserverpb.Cluster/MemberPromote", promote_begin, members_write),
     RPC_FIXED(
         "/etcdserverpb.Cluster/MemberAdd", 12,
         "members are not added here: start the new node with --join and the address of another"),

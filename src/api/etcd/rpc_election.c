@@ -11,7 +11,7 @@ struct fields {
 static const struct fields leader_key = {
     .name = 1, .key = 2, .revision = 3, .lease = 4, .types = "bbnn"};
 
-static void fields_read(struct proto_reader *reader, struct etcd_bytes message,
+static void fields_read(struct proto_reader *reader, struct kv_bytes message,
                         const struct fields *fields, struct election *election)
 {
     struct proto_field field;
@@ -35,7 +35,8 @@ static void fields_read(struct proto_reader *reader, struct etcd_bytes message,
 }
 
 /* The methods stand in the order of the verbs. */
-static void request_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void request_begin(struct kv_call *call, struct proto_reader *reader,
+                          struct kv_bytes message)
 {
     static const struct fields requests[] = {
         [ELECTION_LOCK] = {.name = 1, .lease = 2, .types = "bn"},
@@ -46,7 +47,7 @@ static void request_begin(struct call *call, struct proto_reader *reader, struct
         [ELECTION_LEADER] = {.name = 1, .types = "b"},
         [ELECTION_OBSERVE] = {.name = 1, .types = "b"},
     };
-    const struct rpc *rpc = H2O_STRUCT_FROM_MEMBER(struct rpc, steps.call, call);
+    const struct rpc *rpc = H2O_STRUCT_FROM_MEMBER(struct rpc, runner.call, call);
     const struct rpc_method *method = (const struct rpc_method *)rpc->call->method;
     enum election_verb verb = (enum election_verb)(method - rpc_election_methods);
     struct election *election = rpc_room(reader, sizeof(*election));
@@ -57,36 +58,36 @@ static void request_begin(struct call *call, struct proto_reader *reader, struct
     }
 }
 
-static void lock_write(struct text *text, const struct call *call)
+static void lock_write(struct text *text, const struct kv_call *call)
 {
-    proto_put_bytes(text, 2, call->election->key);
+    proto_put_bytes(text, 2, election_of(call)->key);
 }
 
-static void campaign_write(struct text *text, const struct call *call)
+static void campaign_write(struct text *text, const struct kv_call *call)
 {
     size_t begin = proto_begin(text, 2);
 
-    proto_put_bytes(text, leader_key.name, call->election->name);
-    proto_put_bytes(text, leader_key.key, call->election->key);
-    proto_put_number(text, leader_key.revision, (uint64_t)call->election->revision);
-    proto_put_number(text, leader_key.lease, (uint64_t)call->election->lease);
+    proto_put_bytes(text, leader_key.name, election_of(call)->name);
+    proto_put_bytes(text, leader_key.key, election_of(call)->key);
+    proto_put_number(text, leader_key.revision, (uint64_t)election_of(call)->revision);
+    proto_put_number(text, leader_key.lease, (uint64_t)election_of(call)->lease);
     proto_end(text, begin);
 }
 
-static void leader_write(struct text *text, const struct call *call)
+static void leader_write(struct text *text, const struct kv_call *call)
 {
-    proto_write_kv(text, 2, &call->election->leader);
+    proto_write_kv(text, 2, &election_of(call)->leader);
 }
 
 #define ELECTION "/v3electionpb.Election/"
 
 const struct rpc_method rpc_election_methods[] = {
-    [ELECTION_LOCK] = RPC_CALL("/v3lockpb.Lock/Lock", request_begin, lock_write, false),
-    [ELECTION_UNLOCK] = RPC_CALL("/v3lockpb.Lock/Unlock", request_begin, NULL, false),
-    [ELECTION_CAMPAIGN] = RPC_CALL(ELECTION "Campaign", request_begin, campaign_write, false),
-    [ELECTION_PROCLAIM] = RPC_CALL(ELECTION "Proclaim", request_begin, NULL, false),
-    [ELECTION_RESIGN] = RPC_CALL(ELECTION "Resign", request_begin, NULL, false),
-    [ELECTION_LEADER] = RPC_CALL(ELECTION "Leader", request_begin, leader_write, false),
+    [ELECTION_LOCK] = RPC_CALL("/v3lockpb.Lock/Lock", request_begin, lock_write),
+    [ELECTION_UNLOCK] = RPC_CALL("/v3lockpb.Lock/Unlock", request_begin, NULL),
+    [ELECTION_CAMPAIGN] = RPC_CALL(ELECTION "Campaign", request_begin, campaign_write),
+    [ELECTION_PROCLAIM] = RPC_CALL(ELECTION "Proclaim", request_begin, NULL),
+    [ELECTION_RESIGN] = RPC_CALL(ELECTION "Resign", request_begin, NULL),
+    [ELECTION_LEADER] = RPC_CALL(ELECTION "Leader", request_begin, leader_write),
     [ELECTION_OBSERVE] = {.method = {.path = ELECTION "Observe",
                                      .own_bytes = RPC_OWN_BYTES,
                                      .unary = true,

@@ -7,7 +7,7 @@ enum { SERVING = 1, NOT_SERVING = 2 };
 
 static void check_message(struct grpc_call *call, const void *bytes, size_t n)
 {
-    struct etcd_bytes message = {bytes, n};
+    struct kv_bytes message = {bytes, n};
     struct proto_reader reader = {0};
     struct proto_field field;
     bool names_service = false;

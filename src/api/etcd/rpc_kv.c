@@ -1,69 +1,70 @@
 /* etcdserverpb.KV over gRPC: see rpc_private.h. */
 #include "api/etcd/rpc_private.h"
 
-static void range_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void range_begin(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message)
 {
-    struct etcd_range *request = rpc_room(reader, sizeof(*request));
+    struct kv_range *request = rpc_room(reader, sizeof(*request));
 
     if (request != NULL) {
         proto_read_range(reader, message, request);
-        etcd_call_range(call, request);
+        etcd_call_range(call, request, proto_write_listed);
     }
 }
 
-static void range_write(struct text *text, const struct call *call)
+static void range_write(struct text *text, const struct kv_call *call)
 {
-    proto_write_range_end(text, &call->answers[0]);
+    proto_write_range_end(text,
+                          &(struct kv_result){.more = call->page.more, .count = call->page.count});
 }
 
 /* A put or a delete is a transaction with one operation. */
 struct one_op {
-    struct etcd_txn txn;
-    struct etcd_op op;
+    struct kv_branch txn;
+    struct kv_op op;
 };
 
-static struct etcd_op *one_op(struct call *call, struct proto_reader *reader)
+static struct kv_op *one_op(struct kv_call *call, struct proto_reader *reader)
 {
     struct one_op *one = rpc_room(reader, sizeof(*one));
 
     if (one == NULL) {
         return NULL;
     }
-    one->txn.success = (struct etcd_ops){.ops = &one->op, .n = 1};
+    one->txn.success = (struct kv_ops){.ops = &one->op, .n = 1};
     etcd_call_txn(call, &one->txn);
     return &one->op;
 }
 
-static void put_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void put_begin(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message)
 {
-    struct etcd_op *op = one_op(call, reader);
+    struct kv_op *op = one_op(call, reader);
 
     if (op != NULL) {
-        op->type = ETCD_PUT;
+        op->type = KV_PUT;
         proto_read_put(reader, message, &op->put);
     }
 }
 
-static void delete_range_begin(struct call *call, struct proto_reader *reader,
-                               struct etcd_bytes message)
+static void delete_range_begin(struct kv_call *call, struct proto_reader *reader,
+                               struct kv_bytes message)
 {
-    struct etcd_op *op = one_op(call, reader);
+    struct kv_op *op = one_op(call, reader);
 
     if (op != NULL) {
-        op->type = ETCD_DELETE_RANGE;
+        op->type = KV_DELETE;
         proto_read_delete_range(reader, message, &op->delete_range);
     }
 }
 
-static void op_write(struct text *text, const struct call *call)
+static void op_write(struct text *text, const struct kv_call *call)
 {
-    proto_write_op(text, &call->answers[0]);
+    proto_write_op(text, &call->result.answers[0]);
 }
 
-static void txn_request_begin(struct call *call, struct proto_reader *reader,
-                              struct etcd_bytes message)
+static void txn_request_begin(struct kv_call *call, struct proto_reader *reader,
+                              struct kv_bytes message)
 {
-    struct etcd_txn *request = rpc_room(reader, sizeof(*request));
+    struct kv_branch *request = rpc_room(reader, sizeof(*request));
 
     if (request != NULL) {
         proto_read_txn(reader, message, request);
@@ -71,12 +72,13 @@ static void txn_request_begin(struct call *call, struct proto_reader *reader,
     }
 }
 
-static void txn_write(struct text *text, const struct call *call)
+static void txn_write(struct text *text, const struct kv_call *call)
 {
-    proto_write_txn(text, call->succeeded, call->answers, call->n_answers);
+    proto_write_txn(text, call->result.succeeded, call->result.answers, call->result.n_answers);
 }
 
-static void compact_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void compact_begin(struct kv_call *call, struct proto_reader *reader,
+                          struct kv_bytes message)
 {
     int64_t numbers[2]; /* The revision, and `physical` */
 
@@ -85,10 +87,10 @@ static void compact_begin(struct call *call, struct proto_reader *reader, struct
 }
 
 const struct rpc_method rpc_kv_methods[] = {
-    RPC_CALL("/etcdserverpb.KV/Range", range_begin, range_write, true),
-    RPC_CALL("/etcdserverpb.KV/Put", put_begin, op_write, false),
-    RPC_CALL("/etcdserverpb.KV/Txn", txn_request_begin, txn_write, false),
-    RPC_CALL("/etcdserverpb.KV/DeleteRange", delete_range_begin, op_write, false),
-    RPC_CALL("/etcdserverpb.KV/Compact", compact_begin, NULL, false),
+    RPC_CALL("/etcdserverpb.KV/Range", range_begin, range_write),
+    RPC_CALL("/etcdserverpb.KV/Put", put_begin, op_write),
+    RPC_CALL("/etcdserverpb.KV/Txn", txn_request_begin, txn_write),
+    RPC_CALL("/etcdserverpb.KV/DeleteRange", delete_range_begin, op_write),
+    RPC_CALL("/etcdserverpb.KV/Compact", compact_begin, NULL),
 };
 const size_t rpc_kv_n = sizeof(rpc_kv_methods) / sizeof(rpc_kv_methods[0]);

@@ -2,7 +2,7 @@
 #include "api/etcd/renewals.h"
 #include "api/etcd/rpc_private.h"
 
-static void grant_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void grant_begin(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message)
 {
     int64_t numbers[2]; /* TTL, ID */
 
@@ -10,16 +10,16 @@ static void grant_begin(struct call *call, struct proto_reader *reader, struct e
     etcd_call_lease_grant(call, numbers[0], numbers[1]);
 }
 
-static void revoke_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void revoke_begin(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message)
 {
     int64_t id;
 
     proto_read_numbers(reader, message, &id, 1);
-    etcd_call_lease_revoke(call, id);
+    kv_lease_revoke(call, (uint64_t)id);
 }
 
-static void time_to_live_begin(struct call *call, struct proto_reader *reader,
-                               struct etcd_bytes message)
+static void time_to_live_begin(struct kv_call *call, struct proto_reader *reader,
+                               struct kv_bytes message)
 {
     int64_t numbers[2]; /* ID, keys */
 
@@ -27,21 +27,30 @@ static void time_to_live_begin(struct call *call, struct proto_reader *reader,
     etcd_call_lease_time_to_live(call, numbers[0], numbers[1] != 0);
 }
 
-static void leases_begin(struct call *call, struct proto_reader *reader, struct etcd_bytes message)
+static void leases_begin(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message)
 {
     (void)reader;
     (void)message;
-    etcd_call_lease_leases(call);
+    kv_lease_list(call, true);
 }
 
-static void lease_write(struct text *text, const struct call *call)
+static void lease_write(struct text *text, const struct kv_call *call)
 {
-    proto_write_lease(text, &call->lease);
+    const struct etcd_lease_answer lease = etcd_lease_of(call, false);
+
+    proto_write_lease(text, &lease);
 }
 
-static void leases_write(struct text *text, const struct call *call)
+static void time_to_live_write(struct text *text, const struct kv_call *call)
 {
-    proto_write_leases(text, &call->lease);
+    const struct etcd_lease_answer lease = etcd_lease_of(call, true);
+
+    proto_write_lease(text, &lease);
+}
+
+static void leases_write(struct text *text, const struct kv_call *call)
+{
+    proto_write_leases(text, call->leases, call->n_leases);
 }
 
 /* ---- LeaseKeepAlive ---- */
@@ -95,7 +104,7 @@ static void keep_alive_message(struct grpc_call *call, const void *bytes, size_t
     struct proto_reader reader = {0};
     int64_t id;
 
-    proto_read_numbers(&reader, (struct etcd_bytes){bytes, n}, &id, 1);
+    proto_read_numbers(&reader, (struct kv_bytes){bytes, n}, &id, 1);
     if (reader.code != 0) {
         grpc_end(call, reader.code, reader.fault);
     } else {
@@ -128,9 +137,9 @@ const struct rpc_method rpc_lease_methods[] = {
                 .sent = keep_alive_sent,
                 .closed = keep_alive_closed},
      .path_length = sizeof(KEEP_ALIVE_PATH) - 1},
-    RPC_CALL("/etcdserverpb.Lease/LeaseGrant", grant_begin, lease_write, false),
-    RPC_CALL("/etcdserverpb.Lease/LeaseRevoke", revoke_begin, NULL, false),
-    RPC_CALL("/etcdserverpb.Lease/LeaseTimeToLive", time_to_live_begin, lease_write, false),
-    RPC_CALL("/etcdserverpb.Lease/LeaseLeases", leases_begin, leases_write, false),
+    RPC_CALL("/etcdserverpb.Lease/LeaseGrant", grant_begin, lease_write),
+    RPC_CALL("/etcdserverpb.Lease/LeaseRevoke", revoke_begin, NULL),
+    RPC_CALL("/etcdserverpb.Lease/LeaseTimeToLive", time_to_live_begin, time_to_live_write),
+    RPC_CALL("/etcdserverpb.Lease/LeaseLeases", leases_begin, leases_write),
 };
 const size_t rpc_lease_n = sizeof(rpc_lease_methods) / sizeof(rpc_lease_methods[0]);

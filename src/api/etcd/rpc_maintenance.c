@@ -33,7 +33,7 @@ static bool number_read(struct grpc_call *call, const void *bytes, size_t n, siz
     int64_t numbers[3];
     struct proto_reader reader = {0};
 
-    proto_read_numbers(&reader, (struct etcd_bytes){bytes, n}, numbers, n_numbers);
+    proto_read_numbers(&reader, (struct kv_bytes){bytes, n}, numbers, n_numbers);
     *ret_number = numbers[0];
     if (reader.code != 0) {
         grpc_end(call, reader.code, reader.fault);
@@ -110,8 +110,8 @@ static void defragment_message(struct grpc_call *call, const void *bytes, size_t
     grpc_end(call, 0, NULL);
 }
 
-static void move_leader_begin(struct call *call, struct proto_reader *reader,
-                              struct etcd_bytes message)
+static void move_leader_begin(struct kv_call *call, struct proto_reader *reader,
+                              struct kv_bytes message)
 {
     int64_t id;
 
@@ -125,7 +125,7 @@ const struct rpc_method rpc_maintenance_methods[] = {
     RPC_ANSWER("/etcdserverpb.Maintenance/Defragment", defragment_message),
     RPC_ANSWER("/etcdserverpb.Maintenance/Hash", hash_message),
     RPC_ANSWER("/etcdserverpb.Maintenance/HashKV", hash_kv_message),
-    RPC_CALL("/etcdserverpb.Maintenance/MoveLeader", move_leader_begin, NULL, false),
+    RPC_CALL("/etcdserverpb.Maintenance/MoveLeader", move_leader_begin, NULL),
     RPC_FIXED("/etcdserverpb.Maintenance/Snapshot", 12,
               "there are no snapshots in etcd's format: use tierkv backup, or GET /backup"),
     RPC_FIXED("/etcdserverpb.Maintenance/Downgrade", 12, "there are no downgrades"),

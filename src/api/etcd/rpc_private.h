@@ -3,19 +3,17 @@
 #ifndef TIERKV_API_ETCD_RPC_PRIVATE_H
 #define TIERKV_API_ETCD_RPC_PRIVATE_H
 
+#include "api/etcd/call.h"
 #include "api/etcd/proto_read.h"
 #include "api/etcd/proto_write.h"
-#include "api/etcd/steps.h"
 #include "grpc/call.h"
 
 /* A method that the core works on. */
 struct rpc_type {
     /* Reads the request, and begins the call. */
-    void (*begin)(struct call *call, struct proto_reader *reader, struct etcd_bytes message);
-    /* Adds the fields that follow the header. NULL: there are none */
-    void (*write)(struct text *text, const struct call *call);
-    /* Of a range: its keys are written little by little, and `write` adds the rest */
-    bool keys;
+    void (*begin)(struct kv_call *call, struct proto_reader *reader, struct kv_bytes message);
+    /* Adds the fields that follow the header and the keys of a range. NULL: there are none */
+    void (*write)(struct text *text, const struct kv_call *call);
 };
 
 struct rpc_method {
@@ -27,7 +25,7 @@ struct rpc_method {
 };
 
 /* In place of `message`: the core works on the call. */
-#define RPC_CALL(path_, begin_, write_, keys_)                                                     \
+#define RPC_CALL(path_, begin_, write_)                                                            \
     {                                                                                              \
         .method = {.path = (path_),                                                                \
                    .own_bytes = RPC_OWN_BYTES,                                                     \
@@ -36,8 +34,7 @@ struct rpc_method {
                    .closed = rpc_closed},                                                          \
         .path_length = sizeof(path_) - 1, .type = {                                                \
             (begin_),                                                                              \
-            (write_),                                                                              \
-            (keys_)                                                                                \
+            (write_)                                                                               \
         }                                                                                          \
     }
 /* `message` answers at once. */
@@ -55,11 +52,10 @@ struct rpc_method {
     }
 
 struct rpc {
-    struct steps steps; /* First */
+    struct runner runner; /* First */
     struct grpc_call *call;
     const struct rpc_type *type;
-    struct text *out; /* The answer, while it is written */
-    size_t next_key;  /* To be written */
+    bool has_answered; /* Of a stream: the call goes on when there is room */
 };
 #define RPC_OWN_BYTES sizeof(struct rpc)
 

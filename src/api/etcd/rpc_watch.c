@@ -36,7 +36,7 @@ static bool has_room(struct watches *watches)
 static bool answer_send(struct watches *watches, const struct etcd_watch_answer *answer)
 {
     struct grpc_call *call = ((struct stream *)watches)->call;
-    const struct etcd_header header = steps_header(call->loop, answer->revision);
+    const struct etcd_header header = etcd_header_of(call->loop, answer->revision);
     struct text *text = grpc_message_begin(call);
 
     proto_write_header(text, &header);
@@ -111,7 +111,7 @@ static void stream_message(struct grpc_call *call, const void *bytes, size_t n)
     struct proto_reader reader = {0};
     struct watch_request request;
 
-    watch_proto_read(&reader, (struct etcd_bytes){bytes, n}, &request);
+    watch_proto_read(&reader, (struct kv_bytes){bytes, n}, &request);
     if (stream->call == NULL) {
         stream_open(stream, call);
     }

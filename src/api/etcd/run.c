@@ -11,25 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Writing so many takes less than a millisecond, if no value is larger. */
-#define KEYS_BYTES_AT_ONCE (256u << 10)
+/* Of an answer without keys, about. */
+#define HEADER_BYTES 256
 
 /* Lives in the request's pool. */
 struct run {
-    struct steps steps; /* First */
+    struct runner runner; /* First */
     const struct run_type *type;
-    size_t next_key; /* To be written */
-    size_t body_at;  /* Where the next object of a stream begins */
-    struct text out;
+    size_t body_at; /* Where the next object of a stream begins */
+    struct text *out;
 };
-
-static void run_disposed(void *pointer)
-{
-    struct run *run = pointer;
-
-    steps_close(&run->steps);
-    free(run->out.bytes);
-}
 
 /* ---- The answer ---- */
 
@@ -38,12 +29,20 @@ static void text_free(void *pointer)
     free(((struct text *)pointer)->bytes);
 }
 
-static void error_send(h2o_req_t *req, struct loop *loop, int status, int code, const char *message,
-                       bool stream)
+/* In the request's pool. */
+static struct text *text_new(h2o_req_t *req)
 {
     struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_free);
 
     *text = (struct text){0};
+    return text;
+}
+
+static void error_send(h2o_req_t *req, struct loop *loop, int status, int code, const char *message,
+                       bool stream)
+{
+    struct text *text = text_new(req);
+
     json_write_error(text, code, message, stream);
     respond_begin(req, loop, status);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
@@ -64,13 +63,6 @@ void run_answer_refusal(h2o_req_t *req, struct loop *loop, enum etcd_error error
                etcd_error_text(error), stream);
 }
 
-static void fail(struct run *run, enum etcd_error error)
-{
-    struct loop *loop = run->steps.loop;
-
-    run_answer_refusal(request_take(run->steps.request), loop, error, run->type->stream);
-}
-
 /* Without a length: clients of a stream expect chunks. */
 static void send_stream(h2o_req_t *req, const struct text *text)
 {
@@ -81,90 +73,65 @@ static void send_stream(h2o_req_t *req, const struct text *text)
     h2o_send(req, &piece, 1, H2O_SEND_STATE_FINAL);
 }
 
-static void answer_end(struct run *run)
+/* `head_bytes` of the text stand before the keys of a range. */
+static void answer_send(struct run *run, size_t head_bytes)
 {
-    if (run->type->write != NULL) {
-        run->type->write(&run->out, &run->steps.call);
-    }
-    text_add_string(&run->out, run->type->stream ? "}}\n" : "}");
-}
+    struct kv_call *call = &run->runner.call;
+    struct loop *loop = run->runner.loop;
+    struct text *out = run->out;
+    const bool is_large =
+        call->page.blob == NULL && !run->type->stream && out->n >= BUFFERS_LARGE_BYTES;
+    struct blob *blob = is_large ? kv_call_blob(call, out) : call->page.blob;
+    h2o_req_t *req = request_take(run->runner.request);
 
-static void answer_begin(struct run *run)
-{
-    const struct etcd_header header = steps_header(run->steps.loop, run->steps.call.revision);
-
-    if (run->type->stream) {
-        text_add_string(&run->out, "{\"result\":");
-    }
-    json_write_header(&run->out, &header);
-}
-
-static void answer_send(struct run *run)
-{
-    struct loop *loop = run->steps.loop;
-
-    if (run->out.failed ||
-        (run->out.n >= BUFFERS_LARGE_BYTES && !buffers_admit(loop, run->out.n))) {
-        (void)etcd_call_fail(&run->steps.call, ETCD_BUSY);
-        fail(run, run->steps.call.error);
+    if (is_large ? blob == NULL : out->failed) {
+        run_answer_refusal(req, loop, ETCD_TIMEOUT, run->type->stream);
         return;
     }
-    h2o_req_t *req = request_take(run->steps.request);
+    blob = blob != NULL && !is_large ? blob_retain(blob) : blob;
+    kv_call_answered(call);
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
     if (run->type->stream) {
-        send_stream(req, &run->out);
+        send_stream(req, out);
+    } else if (blob == NULL) {
+        respond_body(req, out->bytes, out->n, false);
+    } else if (is_large) {
+        respond_blob(req, loop, h2o_iovec_init("", 0), blob, h2o_iovec_init("", 0), false);
     } else {
-        respond_body(req, run->out.bytes, run->out.n, false);
+        respond_blob(req, loop, h2o_iovec_init(out->bytes, head_bytes), blob,
+                     h2o_iovec_init(out->bytes + head_bytes, out->n - head_bytes), false);
     }
-}
-
-/* ---- The end of a call ---- */
-
-static void keys_go_on(h2o_timeout_entry_t *entry);
-
-/* Other requests get their turn between the parts. */
-static void keys_write(struct run *run)
-{
-    if (json_write_kvs(&run->out, &run->steps.call.answers[0].kvs, &run->next_key,
-                       KEYS_BYTES_AT_ONCE)) {
-        answer_end(run);
-        answer_send(run);
-        return;
-    }
-    steps_pause(&run->steps, keys_go_on);
-}
-
-static void keys_go_on(h2o_timeout_entry_t *entry)
-{
-    struct run *run = H2O_STRUCT_FROM_MEMBER(struct run, steps.again, entry);
-
-    if (run->steps.request->waits) {
-        keys_write(run);
-    }
+    blob_release(blob);
 }
 
 static void body_begin(struct run *run);
 
-static void done(struct steps *steps)
+static void done(struct runner *runner)
 {
-    struct run *run = (struct run *)steps;
+    struct run *run = (struct run *)runner;
+    const struct kv_call *call = &runner->call;
 
-    if (run->steps.call.error != ETCD_OK) {
-        fail(run, run->steps.call.error);
+    if (call->error != KV_OK) {
+        const enum etcd_error error = etcd_call_error(call);
+        kv_call_answered(&runner->call);
+        run_answer_refusal(request_take(runner->request), runner->loop, error, run->type->stream);
         return;
     }
-    answer_begin(run);
-    if (run->type->keys) {
-        keys_write(run);
-        return;
+    const struct etcd_header header = etcd_header_of(runner->loop, call->revision);
+    (void)text_room(run->out, HEADER_BYTES + call->txn.answer_bytes);
+    text_add_string(run->out, run->type->stream ? "{\"result\":" : "");
+    json_write_header(run->out, &header);
+    const size_t head_bytes = run->out->n;
+    if (run->type->write != NULL) {
+        run->type->write(run->out, call);
     }
-    answer_end(run);
-    if (run->type->stream && run->body_at < run->steps.request->req->entity.len) {
+    text_add_string(run->out, run->type->stream ? "}}\n" : "}");
+    if (run->type->stream && run->body_at < runner->request->req->entity.len) {
         body_begin(run);
     } else {
-        answer_send(run);
+        answer_send(run, head_bytes);
     }
 }
 
@@ -172,8 +139,8 @@ static void done(struct steps *steps)
 
 static void body_begin(struct run *run)
 {
-    struct json_reader reader = {.arena = &run->steps.call.arena};
-    const h2o_iovec_t *entity = &run->steps.request->req->entity;
+    struct json_reader reader = {.arena = &run->runner.call.arena};
+    const h2o_iovec_t *entity = &run->runner.request->req->entity;
     size_t used;
     json_t *body =
         json_read_body(&reader, run->body_at > 0 ? entity->base + run->body_at : entity->base,
@@ -181,16 +148,16 @@ static void body_begin(struct run *run)
 
     if (body != NULL) {
         run->body_at += used;
-        run->type->begin(&run->steps.call, &reader, body);
+        run->type->begin(&run->runner.call, &reader, body);
         json_decref(body);
     }
     if (reader.code != 0) {
-        struct loop *loop = run->steps.loop;
-        run_answer_error(request_take(run->steps.request), loop, reader.code, reader.fault,
+        struct loop *loop = run->runner.loop;
+        run_answer_error(request_take(run->runner.request), loop, reader.code, reader.fault,
                          run->type->stream);
         return;
     }
-    steps_run(&run->steps);
+    runner_run(&run->runner);
 }
 
 void run_request(h2o_req_t *req, struct loop *loop, const struct run_type *type)
@@ -211,9 +178,9 @@ void run_request(h2o_req_t *req, struct loop *loop, const struct run_type *type)
     if (request == NULL) {
         return;
     }
-    run = h2o_mem_alloc_shared(&req->pool, sizeof(*run), run_disposed);
-    memset(run, 0, sizeof(*run));
-    steps_open(&run->steps, request, done);
+    run = runner_new(request, sizeof(*run), done);
+    etcd_call_open(&run->runner.call);
+    run->out = text_new(req);
     run->type = type;
     body_begin(run);
 }

@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_ETCD_RUN_H
 #define TIERKV_API_ETCD_RUN_H
 
+#include "api/etcd/call.h"
 #include "api/etcd/json_write.h"
-#include "api/etcd/steps.h"
 
 #include <jansson.h>
 
@@ -12,11 +12,9 @@ struct json_reader;
 /* An endpoint. */
 struct run_type {
     /* Reads the body, an object, and begins the call. */
-    void (*begin)(struct call *call, struct json_reader *reader, const json_t *body);
-    /* Adds the members that follow the header. NULL: there are none */
-    void (*write)(struct text *text, const struct call *call);
-    /* Of a range: its keys are written little by little, and `write` adds the rest */
-    bool keys;
+    void (*begin)(struct kv_call *call, struct json_reader *reader, const json_t *body);
+    /* Adds the members that follow the header and the keys of a range. NULL: there are none */
+    void (*write)(struct text *text, const struct kv_call *call);
     /* The body may have several objects, and the answer has one for each. */
     bool stream;
 };

@@ -115,7 +115,7 @@ static void renewal_fail(struct renewals *renewals, enum etcd_error error)
 
 static void requests_read(struct stream *stream, const char *bytes, size_t n, bool renews)
 {
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct arena arena = {0};
     struct json_reader reader = {.arena = &arena};
 
     for (size_t at = 0, used = 0; at < n && !stream->ended; at += used) {

@@ -192,7 +192,7 @@ void etcd_watch(h2o_req_t *req, struct loop *loop)
                                              false};
     static const struct waiter_type type = {
         .end = stream_end, .look = stream_look, .disposed = stream_disposed};
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct arena arena = {0};
     struct json_reader reader = {.arena = &arena};
     struct stream *stream = waiter_new(req, loop, sizeof(*stream));
 

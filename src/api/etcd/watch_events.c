@@ -1,15 +1,15 @@
 /* See watch_events.h. */
 #include "api/etcd/watch_events.h"
 
-static struct etcd_kv kv_of(const struct watch_event *event)
+static struct kv_row kv_of(const struct watch_event *event)
 {
-    struct etcd_kv kv = {.key = {event->key, event->key_len}, .mod_revision = event->revision};
+    struct kv_row kv = {.key = {event->key, event->key_len}, .mod_revision = event->revision};
 
     if (!event->deleted) {
-        kv.value = (struct etcd_bytes){event->value, event->value_len};
+        kv.value = (struct kv_bytes){event->value, event->value_len};
         kv.create_revision = event->created;
         kv.version = event->version;
-        kv.lease = event->claims != NULL ? event->claims->lease : 0;
+        kv.claims.lease = event->claims != NULL ? event->claims->lease : 0;
     }
     return kv;
 }
@@ -27,7 +27,7 @@ static void events_write(const struct watch_filter *filter, const struct watch_p
     for (; *next < page->n && text->n < bytes_max && !text->failed; (*next)++) {
         const struct watch_event *event = &page->events[*next];
         struct etcd_event told = {.deleted = event->deleted, .kv = kv_of(event)};
-        struct etcd_kv before;
+        struct kv_row before;
         if (!is_wanted(filter, event)) {
             continue;
         }

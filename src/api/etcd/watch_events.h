@@ -7,8 +7,8 @@
 
 struct etcd_event {
     bool deleted; /* Then `kv` has only the key and the mod_revision */
-    struct etcd_kv kv;
-    const struct etcd_kv *prev_kv; /* NULL: none */
+    struct kv_row kv;
+    const struct kv_row *prev_kv; /* NULL: none */
 };
 
 /* How a protocol writes events. One object for each protocol, with zeros as keys. */

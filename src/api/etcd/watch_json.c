@@ -1,8 +1,8 @@
 /* See watch_json.h. */
 #include "api/etcd/watch_json.h"
 
+#include "api/etcd/call.h"
 #include "api/etcd/json_write.h"
-#include "api/etcd/steps.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -84,7 +84,7 @@ const struct watch_events_form watch_json_events = {.event_write = event_write};
 const char *watch_json_answer(struct text *text, struct loop *loop,
                               const struct etcd_watch_answer *answer)
 {
-    const struct etcd_header header = steps_header(loop, answer->revision);
+    const struct etcd_header header = etcd_header_of(loop, answer->revision);
     char id[48];
 
     text_add_string(text, "{\"result\":");

@@ -13,7 +13,7 @@ static void filter_add(struct etcd_watch_create *create, uint64_t filter)
     create->no_deletes = create->no_deletes || filter == FILTER_NO_DELETES;
 }
 
-static void create_read(struct proto_reader *reader, struct etcd_bytes message,
+static void create_read(struct proto_reader *reader, struct kv_bytes message,
                         struct etcd_watch_create *create)
 {
     struct proto_field field;
@@ -58,7 +58,7 @@ static void create_read(struct proto_reader *reader, struct etcd_bytes message,
     proto_read_end(reader, message);
 }
 
-void watch_proto_read(struct proto_reader *reader, struct etcd_bytes message,
+void watch_proto_read(struct proto_reader *reader, struct kv_bytes message,
                       struct watch_request *ret_request)
 {
     struct proto_field field;

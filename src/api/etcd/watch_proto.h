@@ -14,7 +14,7 @@ struct watch_request {
 extern const struct watch_events_form watch_proto_events;
 
 /* The reader needs no arena. */
-void watch_proto_read(struct proto_reader *reader, struct etcd_bytes message,
+void watch_proto_read(struct proto_reader *reader, struct kv_bytes message,
                       struct watch_request *ret_request);
 /* The fields that follow the header, up to the events. */
 void watch_proto_answer(struct text *text, const struct etcd_watch_answer *answer);

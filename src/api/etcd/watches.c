@@ -8,10 +8,9 @@
 #include "api/etcd/watches_private.h"
 
 #include "api/etcd/call.h"
-#include "api/etcd/permit.h"
-#include "api/etcd/span.h"
 #include "api/etcd/watch_events.h"
 #include "base/clock.h"
+#include "kv/span.h"
 
 #include <stdlib.h>
 
@@ -189,7 +188,8 @@ static bool watch_deny(struct watch *watch, int refusal)
     struct watches *watches = watch->watches;
 
     if (refusal == SUBSCRIBER_UNKNOWN) {
-        watches->form->fail(watches, permit_error(watches->loop, watches->caller, VERDICT_UNKNOWN));
+        watches->form->fail(
+            watches, etcd_call_error_of_verdict(watches->loop, watches->caller, VERDICT_UNKNOWN));
         return false;
     }
     watch->denied = true;
@@ -318,7 +318,7 @@ static void watch_refuse(struct watches *watches, struct watch *watch, const cha
     turn_ask(watch);
 }
 
-static struct range_keys keys_of(const struct span *span)
+static struct range_keys keys_of(const struct kv_span *span)
 {
     return (struct range_keys){.from = (const unsigned char *)span->from.at,
                                .from_len = span->from.n,
@@ -327,7 +327,7 @@ static struct range_keys keys_of(const struct span *span)
 }
 
 /* False: out of memory. */
-static bool watch_begin(struct watches *watches, struct watch *watch, const struct span *span)
+static bool watch_begin(struct watches *watches, struct watch *watch, const struct kv_span *span)
 {
     static const struct subscriber_type type = {delivered, failed};
     const struct range_keys keys = keys_of(span);
@@ -354,7 +354,7 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
 
 /* Why the watch is not created. NULL: nothing speaks against it. */
 static const char *refusal_find(struct watch *watch, const struct etcd_watch_create *create,
-                                const struct span *span)
+                                const struct kv_span *span)
 {
     const struct watches *watches = watch->watches;
     const struct range_keys keys = keys_of(span);
@@ -378,10 +378,10 @@ void watches_create(struct watches *watches, const struct etcd_watch_create *cre
         watches->form->fail(watches, ETCD_INVALID_TOKEN);
         return;
     }
-    static const struct etcd_bytes lowest = {"", 1};
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    static const struct kv_bytes lowest = {"", 1};
+    struct arena arena = {0};
     struct watch *watch = watch_new(watches, create);
-    struct span span;
+    struct kv_span span;
     bool done =
         watch != NULL && watches->n_refused < REFUSED_MAX &&
         span_make(&arena, create->key.n > 0 ? create->key : lowest, create->range_end, &span);

@@ -20,7 +20,7 @@
 #include "front/waiting_client.h"
 
 struct etcd_watch_create {
-    struct etcd_bytes key, range_end;
+    struct kv_bytes key, range_end;
     int64_t start_revision, watch_id;
     bool progress_notify, prev_kv, fragment, no_puts, no_deletes;
 };

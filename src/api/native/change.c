@@ -2,6 +2,7 @@
  * applied, and no other write can come between. */
 #include "api/native/change.h"
 
+#include "api/native/call.h"
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
 #include "base/utf8.h"
@@ -70,23 +71,9 @@ static bool query_read_change(h2o_req_t *req, struct loop *loop, struct change_q
 
 /* ---- Header fields ---- */
 
-static struct command_op *op_add(struct change *change)
+static void guard_add(struct change *change, struct kv_guard guard)
 {
-    struct command_op *op = &change->ops[change->n++];
-
-    *op = (struct command_op){0};
-    change->is_plain = false;
-    return op;
-}
-
-static void guard_add(struct change *change, const char *key, size_t key_len,
-                      enum command_field field, enum command_comparison comparison, uint64_t number)
-{
-    *op_add(change) = (struct command_op){.type = COMMAND_OP_GUARD,
-                                          .options = COMMAND_GUARD(field, comparison),
-                                          .key = key,
-                                          .key_len = key_len,
-                                          .flags = number};
+    change->write.guards[change->write.n_guards++] = guard;
 }
 
 /* 0 if there is no such field. */
@@ -117,7 +104,7 @@ static void request_id_bind(const struct client_identity *identity, XXH128_canon
 
 /* The request's id, if it has one: any text. A repeated request then gets its first answer. Only an
  * equal request is a repetition. One text for two writes would otherwise lose the second. */
-static void request_id_read(h2o_req_t *req, struct loop *loop, struct change *change)
+static void request_id_read(h2o_req_t *req, struct loop *loop, struct kv_origin *origin)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT(HEADER_REQUEST), -1);
     XXH128_canonical_t *id;
@@ -138,11 +125,10 @@ static void request_id_read(h2o_req_t *req, struct loop *loop, struct change *ch
     if (identity_is_checked(loop_grants(loop), &caller_of(req)->identity)) {
         request_id_bind(&caller_of(req)->identity, id);
     }
-    *op_add(change) =
-        (struct command_op){.type = COMMAND_OP_REQUEST, .key = id, .key_len = sizeof(*id)};
+    origin->request_id = (struct kv_bytes){(const char *)id, sizeof(*id)};
 }
 
-static bool author_read(h2o_req_t *req, struct loop *loop, struct change *change)
+static bool author_read(h2o_req_t *req, struct loop *loop, struct kv_origin *origin)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT(HEADER_AUTHOR), -1);
     h2o_iovec_t author;
@@ -151,15 +137,13 @@ static bool author_read(h2o_req_t *req, struct loop *loop, struct change *change
         return true;
     }
     author = req->headers.entries[i].value;
-    if (author.len > COMMAND_AUTHOR_BYTES_MAX ||
-        utf8_prefix(author.base, author.len) < author.len) {
+    if (author.len > KV_AUTHOR_BYTES_MAX || utf8_prefix(author.base, author.len) < author.len) {
         respond_error(req, loop, 400, "invalid_header",
                       HEADER_AUTHOR " must be a text in UTF-8 of at most 64 bytes",
                       OUTCOME_NOT_APPLIED);
         return false;
     }
-    *op_add(change) =
-        (struct command_op){.type = COMMAND_OP_AUTHOR, .key = author.base, .key_len = author.len};
+    origin->author = (struct kv_bytes){author.base, author.len};
     return true;
 }
 
@@ -180,9 +164,10 @@ static bool condition_read(h2o_req_t *req, const h2o_token_t *token, const char 
         return false;
     }
     /* A proxy that packs answers makes ETags weak. By RFC 9110 those never fit If-Match. */
-    guard_add(change, key, key_len, COMMAND_MOD_REVISION,
-              must_match != etag.is_any ? COMMAND_EQUAL : COMMAND_NOT_EQUAL,
-              etag.is_weak && must_match ? UINT64_MAX : etag.revision);
+    guard_add(change, (struct kv_guard){{key, key_len},
+                                        KV_COMPARE_MOD,
+                                        must_match != etag.is_any ? KV_EQUAL : KV_NOT_EQUAL,
+                                        etag.is_weak && must_match ? UINT64_MAX : etag.revision});
     return h2o_find_header(&req->headers, token, i) == -1;
 }
 
@@ -206,13 +191,11 @@ static bool conditions_read(h2o_req_t *req, struct loop *loop, const char *key, 
     return true;
 }
 
-bool change_read_fields(h2o_req_t *req, struct loop *loop, struct change *ret_change)
+bool change_read_origin(h2o_req_t *req, struct loop *loop, struct kv_origin *ret_origin)
 {
-    ret_change->n = 0;
-    ret_change->fence = SIZE_MAX;
-    ret_change->is_plain = true;
-    request_id_read(req, loop, ret_change);
-    return author_read(req, loop, ret_change);
+    *ret_origin = (struct kv_origin){0};
+    request_id_read(req, loop, ret_origin);
+    return author_read(req, loop, ret_origin);
 }
 
 /* A writer may learn the revision of its key, but no value, and nothing of other keys. */
@@ -228,9 +211,10 @@ static bool change_is_permitted(h2o_req_t *req, struct loop *loop, struct scope 
 bool change_read(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len,
                  struct change *ret_change)
 {
+    ret_change->write.n_guards = 0;
     if (!query_read_change(req, loop, &ret_change->query) ||
         !change_is_permitted(req, loop, scope_key(key, key_len), &ret_change->query) ||
-        !change_read_fields(req, loop, ret_change) ||
+        !change_read_origin(req, loop, &ret_change->write.origin) ||
         !conditions_read(req, loop, key, key_len, ret_change)) {
         return false;
     }
@@ -238,9 +222,9 @@ bool change_read(h2o_req_t *req, struct loop *loop, const char *key, size_t key_
     if (locked->n > 0) {
         char *copy = h2o_mem_alloc_pool(&req->pool, locked->n);
         memcpy(copy, locked->bytes, locked->n);
-        ret_change->fence = ret_change->n;
-        guard_add(ret_change, copy, locked->n, COMMAND_LOCK_TOKEN, COMMAND_EQUAL,
-                  ret_change->query.token);
+        guard_add(ret_change,
+                  (struct kv_guard){
+                      {copy, locked->n}, KV_COMPARE_TOKEN, KV_EQUAL, ret_change->query.token});
     }
     return true;
 }
@@ -256,32 +240,13 @@ uint64_t change_expires_ms(uint64_t ttl_ms)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000 + ttl_ms;
 }
 
-struct replica_operation *change_operation(struct change *change, const struct command_op *op)
-{
-    const struct change_query *query = &change->query;
-    struct command_op *last;
-
-    if (query->dry_run) { /* A guard that always holds, since there may be no other */
-        guard_add(change, op->key, op->key_len, COMMAND_VERSION, COMMAND_NOT_EQUAL, UINT64_MAX);
-        return replica_command_new(COMMAND_TXN, change->ops, change->n);
-    }
-    last = &change->ops[change->n++];
-    *last = *op;
-    if (op->type == COMMAND_OP_PUT) {
-        last->flags = query->flags;
-        last->lease = query->lease;
-        last->expires_ms = change_expires_ms(query->ttl_ms);
-    }
-    bool is_plain = change->is_plain && last->lease == 0 && last->expires_ms == 0;
-    return replica_command_new(is_plain ? COMMAND_WRITE : COMMAND_TXN, change->ops, change->n);
-}
-
 static void change_refuse(struct request *request, const struct replica_operation *operation)
 {
     struct loop *loop = request->loop;
     h2o_req_t *req = request_take(request);
+    const size_t *fence = request->own;
 
-    if (operation->refused_at == request->fence) {
+    if (fence != NULL && operation->refused_at == *fence) {
         respond_error(req, loop, 412, "lock_lost", "the lock is no longer the one of this token",
                       OUTCOME_NOT_APPLIED);
         return;
@@ -316,4 +281,82 @@ void change_replied(struct request *request, const struct replica_operation *ope
     memcpy(end, after, sizeof(after) - 1);
     end += sizeof(after) - 1;
     respond_json(request_take(request), loop, 200, text, (size_t)(end - text));
+}
+
+/* ---- Carrying it out ---- */
+
+/* request->own is the number of the guard of `locked`, if there is one. */
+static void write_submit(struct request *request, const struct change *change, struct kv_change op)
+{
+    const struct kv_write *write = &change->write;
+
+    if (change->query.locked.n > 0) {
+        size_t *fence = h2o_mem_alloc_pool(&request->req->pool, sizeof(*fence));
+        *fence = kv_write_first(&write->origin) + write->n_guards - 1;
+        request->own = fence;
+    }
+    op.lease = change->query.lease;
+    op.expires_ms = change_expires_ms(change->query.ttl_ms);
+    request_submit(request, kv_write_operation(write, &op, change->query.dry_run ? 0 : 1),
+                   change_replied);
+}
+
+/* A PUT that must first ask about its lease, or for the value that its key had earlier. In the request's pool. */
+struct put {
+    struct runner runner; /* First */
+    struct change change;
+    struct kv_change op;
+    bool has_asked_past;
+};
+
+static void put_continue(struct runner *runner)
+{
+    struct put *put = (struct put *)runner;
+    const struct tiers_record *record = runner->call.record;
+
+    if (native_call_failed(runner, false)) {
+        return;
+    }
+    if (put->change.query.from != 0 && !put->has_asked_past) {
+        put->has_asked_past = true;
+        kv_get(&runner->call, put->op.key, put->change.query.from);
+        runner_run(runner);
+        return;
+    }
+    if (put->has_asked_past && record == NULL) {
+        respond_error(request_take(runner->request), runner->loop, 404, "not_found",
+                      "the key did not exist at that revision: delete it to go back",
+                      OUTCOME_NOT_APPLIED);
+        return;
+    }
+    if (put->has_asked_past) {
+        put->op.value = row_of_record(record).value;
+        put->op.flags = row_of_record(record).flags;
+    }
+    write_submit(runner->request, &put->change, put->op);
+}
+
+void change_submit(h2o_req_t *req, struct loop *loop, const struct change *change,
+                   struct kv_change op)
+{
+    const struct change_query *query = &change->query;
+    struct request *request;
+    struct put *put;
+
+    op.flags = query->flags;
+    if (query->from == 0 && query->lease == 0) {
+        if ((request = request_new(req, loop)) != NULL) {
+            write_submit(request, change, op);
+        }
+    } else if (query->from != 0 && req->entity.len > 0) {
+        respond_error(req, loop, 400, "invalid_body",
+                      "with `from` the value comes from the history: send no body",
+                      OUTCOME_NOT_APPLIED);
+    } else if ((put = native_call_new(req, loop, NULL, sizeof(*put), put_continue)) != NULL) {
+        put->change = *change;
+        put->op = op;
+        kv_lease_permit(&put->runner.call,
+                        (struct kv_lease_use){.lease = query->lease, .key = op.key});
+        runner_run(&put->runner);
+    }
 }

@@ -6,6 +6,7 @@
 #include "front/loop.h"
 #include "front/request.h"
 #include "http/parameters.h"
+#include "kv/write.h"
 
 /* The parameters of PUT and DELETE /key/K. */
 struct change_query {
@@ -15,15 +16,10 @@ struct change_query {
     struct parameter_text locked; /* A key */
 };
 
-#define CHANGE_OPS_MAX 8
-
-/* The operations of a write. They point into the request's pool. */
+/* It points into the request's pool. */
 struct change {
     struct change_query query;
-    struct command_op ops[CHANGE_OPS_MAX];
-    size_t n;
-    size_t fence;  /* The guard of `locked`; SIZE_MAX: there is none */
-    bool is_plain; /* COMMAND_WRITE can express it */
+    struct kv_write write; /* With `locked`, that is its last guard */
 };
 
 /* Reads the query and the header fields, and sets everything but the change itself. Checks the caller's
@@ -31,13 +27,14 @@ struct change {
  * answered. */
 bool change_read(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len,
                  struct change *ret_change);
-/* Reads only who asks and the request's id, from the header fields. */
-bool change_read_fields(h2o_req_t *req, struct loop *loop, struct change *ret_change);
+/* Reads only who asks and the request's id, from the headers. */
+bool change_read_origin(h2o_req_t *req, struct loop *loop, struct kv_origin *ret_origin);
 /* Unix time from which on a key with that time to live is over. */
 uint64_t change_expires_ms(uint64_t ttl_ms);
-/* The operation that carries out this put or delete. NULL: out of memory. */
-struct replica_operation *change_operation(struct change *change, const struct command_op *op);
-/* Answers a write with its revision, or with why it has failed. request->fence as in struct change. */
+/* Answers a PUT or a DELETE of a key, now or later. Its bytes lie in the request's pool. */
+void change_submit(h2o_req_t *req, struct loop *loop, const struct change *change,
+                   struct kv_change op);
+/* Answers a write with its revision, or with why it has failed. For a request whose `own` is NULL. */
 void change_replied(struct request *request, const struct replica_operation *operation);
 
 #endif

@@ -94,11 +94,11 @@ static void member_write(struct text *text, const char *name, const void *string
 static void version_write(struct text *text, const struct history_version *version, bool is_base64)
 {
     static const struct source unknown;
-    const struct row row = {.created = version->created,
-                            .version = version->version,
-                            .flags = version->flags,
-                            .expires_ms = version->expires_ms,
-                            .claims = &version->claims};
+    const struct kv_row row = {.create_revision = version->created,
+                               .version = version->version,
+                               .flags = version->flags,
+                               .expires_ms = version->expires_ms,
+                               .claims = version->claims};
     char from[SOURCE_TEXT_BYTES], numbers[ROW_NUMBERS_BYTES];
 
     json_object_begin(text, NULL);

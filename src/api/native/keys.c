@@ -1,10 +1,9 @@
 /* See keys.h. value_answer.c makes the answers to GET. */
 #include "api/native/keys.h"
 
+#include "api/native/call.h"
 #include "api/native/change.h"
-#include "api/native/past.h"
 #include "api/native/permit.h"
-#include "api/native/put.h"
 #include "api/native/txn.h"
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
@@ -27,29 +26,33 @@ bool method_is(const h2o_req_t *req, const char *name)
 
 /* ---- GET ---- */
 
-static void past_found(struct request *request, int status, const struct tiers_record *record)
-{
-    struct loop *loop = request->loop;
+/* In the request's pool. */
+struct past {
+    struct runner runner; /* First */
+    struct uri_query query;
+    struct kv_bytes key;
+};
 
-    if (permit_key(request, RIGHT_READ)) {
-        value_answer(request_take(request), loop, &request->query, request->head, request->key,
-                     request->key_len, status, record);
-    } else if (status == 0) {
-        tiers_record_release(record);
+static void past_found(struct runner *runner)
+{
+    const struct past *past = (struct past *)runner;
+
+    if (!native_call_failed(runner, false)) {
+        native_call_answer_key(runner, &past->query, past->key);
     }
 }
 
-static void read_begin(struct request *request)
+static void past_get(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
+                     struct kv_bytes key)
 {
-    struct past *past;
+    struct past *past = native_call_new(req, loop, query, sizeof(*past), past_found);
 
-    if (request->query.revision == 0) {
-        request_read(request);
-        return;
+    if (past != NULL) {
+        past->query = *query;
+        past->key = key;
+        kv_get(&past->runner.call, key, query->revision);
+        runner_run(&past->runner);
     }
-    past = h2o_mem_alloc_pool(&request->req->pool, sizeof(*past));
-    *past = (struct past){.revision = request->query.revision, .found = past_found};
-    past_read(request, past);
 }
 
 static void consistent_replied(struct request *request, const struct replica_operation *operation)
@@ -58,12 +61,12 @@ static void consistent_replied(struct request *request, const struct replica_ope
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, false);
     } else if (permit_key(request, RIGHT_READ)) {
-        read_begin(request);
+        request_read(request);
     }
 }
 
 /* As in Consul, the leader answers if this node's state is older than the client allows. */
-bool key_is_young_enough(struct loop *loop, const struct uri_query *query)
+static bool key_is_young_enough(struct loop *loop, const struct uri_query *query)
 {
     if (!query->stale_bounded) {
         return !forward_lacks_state(loop);
@@ -84,11 +87,14 @@ bool key_is_answered_here(h2o_req_t *req, struct loop *loop, struct uri_query *q
         return false;
     }
     if (query->level == URI_LEVEL_STALE) {
-        value_answer_add_age(req, loop);
+        struct tiers_position position;
+        tiers_position_applied(loop->server->options.tiers, &position);
+        value_answer_add_state(req, position.index, loop_state_age_ms(loop));
     }
     return true;
 }
 
+/* The present value of a key takes a short path, without a call. */
 static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, const char *key,
                     size_t key_len)
 {
@@ -99,7 +105,7 @@ static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, 
         !key_is_answered_here(req, loop, query)) {
         return;
     }
-    if (query->level != URI_LEVEL_CONSISTENT && query->revision == 0) {
+    if (query->level != URI_LEVEL_CONSISTENT) {
         request_get(req, loop, query, head, key, key_len);
         return;
     }
@@ -111,11 +117,7 @@ static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, 
     request->head = head;
     request->key = key;
     request->key_len = key_len;
-    if (query->level == URI_LEVEL_CONSISTENT) {
-        request_submit_consistent(request, consistent_replied);
-    } else {
-        read_begin(request);
-    }
+    request_submit_consistent(request, consistent_replied);
 }
 
 /* ---- Writes ---- */
@@ -220,37 +222,18 @@ static void too_large(h2o_req_t *req, struct loop *loop, const char *part, uint6
     respond_error(req, loop, 413, code, message, OUTCOME_NOT_APPLIED);
 }
 
-static void submit_change(h2o_req_t *req, struct loop *loop, struct change *change,
-                          const struct command_op *op)
-{
-    struct replica_operation *operation = change_operation(change, op);
-    struct request *request = request_new(req, loop);
-
-    if (request == NULL) {
-        replica_operation_free(operation);
-        return;
-    }
-    request->fence = change->fence;
-    request_submit(request, operation, change_replied);
-}
-
 static void key_delete(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
 {
-    const struct command_op op = {.type = COMMAND_OP_DELETE, .key = key, .key_len = key_len};
     struct change change;
 
     if (change_read(req, loop, key, key_len, &change) && !redirected(req, loop)) {
-        submit_change(req, loop, &change, &op);
+        change_submit(req, loop, &change,
+                      (struct kv_change){.type = KV_CHANGE_DELETE, .key = {key, key_len}});
     }
 }
 
 static void key_put(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
 {
-    const struct command_op op = {.type = COMMAND_OP_PUT,
-                                  .key = key,
-                                  .key_len = key_len,
-                                  .value = req->entity.base,
-                                  .value_len = req->entity.len};
     struct change change;
 
     if (!change_read(req, loop, key, key_len, &change) || !is_whole(req, loop) ||
@@ -262,13 +245,10 @@ static void key_put(h2o_req_t *req, struct loop *loop, const char *key, size_t k
         too_large(req, loop, "value", loop->server->options.max_value_bytes, "max_value_bytes");
         return;
     }
-    if (redirected(req, loop)) {
-        return;
-    }
-    if (change.query.from != 0 || change.query.lease != 0) {
-        put_prepare(req, loop, &change, &op);
-    } else {
-        submit_change(req, loop, &change, &op);
+    if (!redirected(req, loop)) {
+        change_submit(req, loop, &change,
+                      (struct kv_change){.key = {key, key_len},
+                                         .value = {req->entity.base, req->entity.len}});
     }
 }
 
@@ -337,30 +317,24 @@ bool write_is_taken(h2o_req_t *req, struct loop *loop)
     return post_is_taken(req, loop, query_read, &query);
 }
 
-/* Sets all keys at once. The change has who asks, and the request's id. */
-static struct replica_operation *puts_operation(const struct change *change,
+/* Sets all keys at once. */
+static struct replica_operation *puts_operation(const struct kv_write *write,
                                                 const struct body_puts *puts)
 {
-    struct replica_operation *operation;
-    struct command_op *ops;
-
-    if (change->n == 0) {
+    if (kv_write_first(&write->origin) == 0) {
         return replica_put_new(puts->puts, puts->n);
     }
-    ops = malloc((change->n + puts->n) * sizeof(*ops));
-    if (ops == NULL) {
+    struct kv_change *changes = malloc((puts->n + 1) * sizeof(*changes));
+    if (changes == NULL) {
         return NULL;
     }
-    memcpy(ops, change->ops, change->n * sizeof(*ops));
     for (size_t i = 0; i < puts->n; i++) {
-        ops[change->n + i] = (struct command_op){.type = COMMAND_OP_PUT,
-                                                 .key = puts->puts[i].key,
-                                                 .key_len = puts->puts[i].key_len,
-                                                 .value = puts->puts[i].value,
-                                                 .value_len = puts->puts[i].value_len};
+        const struct replica_put *put = &puts->puts[i];
+        changes[i] = (struct kv_change){.key = {put->key, put->key_len},
+                                        .value = {put->value, put->value_len}};
     }
-    operation = replica_command_new(COMMAND_TXN, ops, change->n + puts->n);
-    free(ops);
+    struct replica_operation *operation = kv_write_operation(write, changes, puts->n);
+    free(changes);
     return operation;
 }
 
@@ -384,7 +358,7 @@ static void keys_post(h2o_req_t *req, struct loop *loop)
     struct uri_query query;
     struct body_puts puts;
     struct body_error error;
-    struct change change;
+    struct kv_write write = {0};
 
     if (!post_is_taken(req, loop, query_read_post, &query)) {
         return;
@@ -393,7 +367,7 @@ static void keys_post(h2o_req_t *req, struct loop *loop)
         txn_rows_endpoint(req, loop);
         return;
     }
-    if (!change_read_fields(req, loop, &change)) {
+    if (!change_read_origin(req, loop, &write.origin)) {
         return;
     }
     if (!body_puts_parse(req->entity.base, req->entity.len, options->max_value_bytes, &puts,
@@ -402,7 +376,7 @@ static void keys_post(h2o_req_t *req, struct loop *loop)
         return;
     }
     if (puts_are_permitted(req, loop, &puts)) {
-        submit_write(req, loop, puts_operation(&change, &puts));
+        submit_write(req, loop, puts_operation(&write, &puts));
     }
     body_puts_free(&puts);
 }
@@ -440,7 +414,11 @@ static void on_key(h2o_req_t *req, struct loop *loop, const char *path, size_t p
             return;
         }
         query.raw = query.raw || preferences_choose(req, "application/octet-stream");
-        key_get(req, loop, &query, key, key_len);
+        if (query.revision != 0) {
+            past_get(req, loop, &query, (struct kv_bytes){key, key_len});
+        } else {
+            key_get(req, loop, &query, key, key_len);
+        }
     } else if (method_is(req, "PUT")) {
         key_put(req, loop, key, key_len);
     } else if (method_is(req, "DELETE")) {

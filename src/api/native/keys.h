@@ -19,8 +19,6 @@ bool method_is(const h2o_req_t *req, const char *name);
 /* Refuses If-Match and its like where they are not checked, because the client relies on them. True: the
  * request was answered. */
 bool conditions_are_refused(h2o_req_t *req, struct loop *loop);
-/* Whether this node's state is within the query's max_stale, if it has one. */
-bool key_is_young_enough(struct loop *loop, const struct uri_query *query);
 /* Whether this node may answer a read of that level. If not, the request is redirected. Or the level
  * becomes `consistent`, if the node is to ask the leader for the client. */
 bool key_is_answered_here(h2o_req_t *req, struct loop *loop, struct uri_query *query);

@@ -1,42 +1,30 @@
 /* See lease.h. Runs on the loop's thread.
  *
  * The leader measures the time of leases. So another node asks it, or redirects the client. Failure: 404
- * for a lease that is over. http/lease_rule.h says who may use a lease. */
+ * for a lease that is over. kv/lease_rule.h says who may use a lease. */
 #include "api/native/lease.h"
 
+#include "api/native/call.h"
 #include "api/native/keys.h"
 #include "front/forward.h"
 #include "front/request.h"
 #include "http/body.h"
-#include "http/lease_check.h"
-#include "http/lease_maker.h"
 #include "http/parameters.h"
 #include "http/respond.h"
 #include "json/body_fault.h"
+#include "json/writer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 #define MEMBERS_MAX 8
 
-struct lease {
-    uint64_t id, ttl_ms;
-};
+/* Of an answer. */
+#define KEYS_MAX 1000
 
 /* ---- Ids ---- */
-
-uint64_t lease_id_new(void)
-{
-    uint64_t id = 0;
-
-    while (id == 0 && getrandom(&id, sizeof(id), 0) == sizeof(id)) {
-        id >>= 1;
-    }
-    return id;
-}
 
 uint64_t lease_id_read(const char *text, size_t n)
 {
@@ -166,143 +154,86 @@ bool lease_id_member_read(h2o_req_t *req, struct loop *loop, const struct body_o
 
 /* ---- Answers ---- */
 
-static bool failed(struct request *request, const struct replica_operation *operation)
+static void seconds_write(struct text *text, const char *name, uint64_t ms)
 {
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, operation->type != REPLICA_LEASE_GET);
+    char digits[32];
+    int n = snprintf(digits, sizeof(digits), "%" PRIu64 ".%03u", ms / 1000, (unsigned)(ms % 1000));
+
+    while (digits[n - 1] == '0') {
+        n--;
     }
-    return operation->status != 0;
+    json_put_raw(text, name, digits, (size_t)n - (digits[n - 1] == '.'));
 }
 
-static json_t *seconds(uint64_t ms)
+static void keys_write(struct text *text, const struct kv_lease *lease)
 {
-    return ms % 1000 == 0 ? json_integer((json_int_t)(ms / 1000)) : json_real((double)ms / 1000);
-}
-
-static json_t *answer_new(uint64_t id, uint64_t ttl_ms)
-{
-    char text[LEASE_ID_BYTES];
-
-    lease_id_print(id, text);
-    return json_pack("{s:s, s:o}", "lease", text, "ttl", seconds(ttl_ms));
-}
-
-static void answer_send(struct request *request, json_t *answer)
-{
-    struct loop *loop = request->loop;
-
-    respond_object(request_take(request), loop, answer, JSON_COMPACT | JSON_REAL_PRECISION(12));
-}
-
-static void set_replied(struct request *request, const struct replica_operation *operation)
-{
-    const struct lease *lease = request->own;
-
-    if (!failed(request, operation)) {
-        answer_send(request, answer_new(lease->id, lease->ttl_ms));
+    seconds_write(text, "left", lease->left_ms);
+    json_array_begin(text, "keys");
+    for (size_t i = 0; i < lease->n_keys; i++) {
+        json_object_begin(text, NULL);
+        json_put_bytes(text, "key", lease->keys[i].at, lease->keys[i].n);
+        json_object_end(text);
+    }
+    json_array_end(text);
+    if (lease->more_keys) {
+        json_put_bool(text, "more", true);
     }
 }
 
-static void renewed(struct request *request, const struct replica_operation *operation)
+static void answer(struct runner *runner)
 {
-    if (!failed(request, operation)) {
-        answer_send(request, answer_new(operation->lease->id, operation->lease->ttl_ms));
-    }
-}
+    struct kv_call *call = &runner->call;
+    const h2o_req_t *req = runner->request->req;
+    const bool ends = method_is(req, "DELETE"), looks = !ends && !method_is(req, "POST");
+    char id[LEASE_ID_BYTES];
+    struct text text = {0};
 
-static void ended(struct request *request, const struct replica_operation *operation)
-{
-    if (!failed(request, operation)) {
-        answer_send(request, json_pack("{s:I}", "revision", (json_int_t)operation->revision));
-    }
-}
-
-static json_t *key_row(const struct tiers_key *key)
-{
-    char text[TIERS_KEY_BYTES_MAX * 4 / 3 + 4];
-    json_t *readable = json_stringn(key->bytes, key->len);
-
-    if (readable != NULL) {
-        return json_pack("{s:o}", "key", readable);
-    }
-    h2o_base64_encode(text, key->bytes, key->len, 0);
-    return json_pack("{s:s}", "key_base64", text);
-}
-
-static void got(struct request *request, const struct replica_operation *operation)
-{
-    const struct replica_lease *lease = operation->lease;
-    json_t *answer, *keys;
-
-    if (failed(request, operation)) {
+    if (native_call_failed(runner, !looks)) {
         return;
     }
-    answer = answer_new(lease->id, lease->ttl_ms);
-    keys = json_array();
-    for (size_t i = 0; i < lease->n_keys; i++) {
-        const struct tiers_key *key = &lease->keys[i];
-        if (caller_has(request->loop, request->caller, RIGHT_READ,
-                       scope_key(key->bytes, key->len))) {
-            json_array_append_new(keys, key_row(key));
-        }
+    if (!ends && !call->lease.exists) {
+        respond_replica_error(runner->request, REPLICA_NO_LEASE, !looks);
+        return;
     }
-    const bool more = lease->more_keys && json_array_size(keys) == lease->n_keys;
-    json_object_set_new(answer, "left", seconds(lease->left_ms));
-    json_object_set_new(answer, "keys", keys);
-    if (more) {
-        json_object_set_new(answer, "more", json_true());
+    json_object_begin(&text, NULL);
+    if (ends) {
+        json_put_u64(&text, "revision", call->revision);
+    } else {
+        lease_id_print(call->lease.id, id);
+        json_put_string(&text, "lease", id);
+        seconds_write(&text, "ttl", call->lease.ttl_ms);
     }
-    answer_send(request, answer);
+    if (looks) {
+        keys_write(&text, &call->lease);
+    }
+    json_object_end(&text);
+    native_call_answer(runner, h2o_iovec_init("", 0), kv_call_blob(call, &text),
+                       h2o_iovec_init("\n", 1));
 }
 
 /* ---- Requests ---- */
 
-/* NULL: the request was answered. */
-static struct request *request_of(h2o_req_t *req, struct loop *loop, const struct lease *lease)
-{
-    struct request *request = request_new(req, loop);
-
-    if (request != NULL) {
-        request->own = h2o_mem_alloc_pool(&req->pool, sizeof(*lease));
-        memcpy(request->own, lease, sizeof(*lease));
-    }
-    return request;
-}
-
 static void lease_make(h2o_req_t *req, struct loop *loop)
 {
     static const char *const names[] = {"ttl", "lease"};
-    struct lease lease = {.id = lease_id_new()};
+    struct kv_grant grant = {0};
     struct body_object body;
+    struct runner *runner;
 
     if (!lease_body_read(req, loop, names, 2, &body)) {
         return;
     }
-    if (lease_id_member_read(req, loop, &body, &lease.id) &&
+    if (lease_id_member_read(req, loop, &body, &grant.id) &&
         lease_duration_read(req, loop, &body, "ttl", LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX,
-                            &lease.ttl_ms)) {
-        struct request *request;
-        if (lease.ttl_ms == 0) {
+                            &grant.ttl_ms)) {
+        if (grant.ttl_ms == 0) {
             body_answer(req, loop, "the body has no ttl: {\"ttl\":\"30s\"}");
-        } else if ((request = request_of(req, loop, &lease)) != NULL) {
-            char text[LEASE_MAKER_TEXT_BYTES];
-            lease_maker_sign(request->caller, "", text);
-            request_submit(request, replica_lease_set_new(lease.id, lease.ttl_ms, text),
-                           set_replied);
+        } else if ((runner = native_call_new(req, loop, NULL, sizeof(*runner), answer)) != NULL) {
+            kv_lease_grant(&runner->call, &grant);
+            runner_run(runner);
         }
     }
     body_object_free(&body);
-}
-
-static void use_allowed(struct request *request)
-{
-    const struct lease *lease = request->own;
-
-    if (method_is(request->req, "POST")) {
-        request_submit(request, replica_lease_new(REPLICA_LEASE_RENEW, lease->id), renewed);
-    } else {
-        request_submit(request, replica_lease_end_new(lease->id), ended);
-    }
 }
 
 static void on_lease(h2o_req_t *req, struct loop *loop, uint64_t id)
@@ -315,15 +246,18 @@ static void on_lease(h2o_req_t *req, struct loop *loop, uint64_t id)
         }
         body_object_free(&body);
     }
-    struct request *request = request_of(req, loop, &(struct lease){.id = id});
-    if (request == NULL) {
+    struct runner *runner = native_call_new(req, loop, NULL, sizeof(*runner), answer);
+    if (runner == NULL) {
         return;
     }
-    if (method_is(req, "POST") || method_is(req, "DELETE")) {
-        lease_check_one(request, (struct lease_use){.lease = id}, use_allowed);
+    if (method_is(req, "POST")) {
+        kv_lease_renew(&runner->call, id);
+    } else if (method_is(req, "DELETE")) {
+        kv_lease_revoke(&runner->call, id);
     } else {
-        request_submit(request, replica_lease_new(REPLICA_LEASE_GET, id), got);
+        kv_lease_look(&runner->call, id, KEYS_MAX, true);
     }
+    runner_run(runner);
 }
 
 bool lease_is_taken_here(h2o_req_t *req, struct loop *loop)

@@ -1,41 +1,30 @@
-/* See list.h. Runs on the loop's thread.
+/* See list.h: translates to kv_range() and back. Runs on the loop's thread.
  *
- * A list is read page by page (list_page.h), all at the revision of the first one. It ends when it has
- * `limit` members or some megabytes. The answer then has a cursor, which says everything about the
- * rest.
- *
- * With a delimiter, all keys that have it behind the prefix count as one: the part up to it. The list
- * reads a few of them, and goes on behind the last one there can be.
- *
- * Each page lies within a part of the range that the caller may read. Other keys are never looked at, so
- * that nothing in the answer depends on them. A cursor only says where to go on.
- *
- * Failures: see list_page.c. 403 if the caller may read no key with the prefix. 503 if there is no room for
- * the answer. */
+ * A list ends when it has `limit` members or some megabytes. The answer then has a cursor, which says
+ * everything about the rest. It only says where to go on: the rights are those of who sends it. */
 #include "api/native/list.h"
 
+#include "api/native/call.h"
 #include "api/native/change.h"
 #include "api/native/keys.h"
 #include "api/native/list_cursor.h"
-#include "api/native/list_page.h"
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
+#include "base/utf8.h"
 #include "http/respond.h"
 #include "watch/ranges.h"
+#include "json/text.h"
+#include "json/writer.h"
 
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define LIMIT_DEFAULT 1000
 #define LIMIT_MAX     10000
 /* Keys and values of one answer. A single key may exceed it. */
 #define BYTES_MAX (4u << 20)
-/* Keys read at a time with a delimiter, since most of them may count as one. */
-#define KEYS_AT_ONCE        1000
-#define KEYS_AT_ONCE_VALUES 100
 
 /* ---- The query ---- */
 
@@ -150,284 +139,99 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
 
 /* ---- The list ---- */
 
-/* Lives in the request's pool. */
+/* In the request's pool. */
 struct list {
-    struct list_page page; /* First: request->own points to it */
+    struct runner runner; /* First */
     struct list_cursor cursor;
-    unsigned char to[TIERS_KEY_BYTES_MAX + 1]; /* The end of the prefix */
-    size_t to_len;
-    struct text out, prefixes;
-    size_t n, n_keys, n_prefixes;
-    size_t bytes;
-    /* The last part up to a delimiter */
-    size_t common_len;
-    unsigned char common[TIERS_KEY_BYTES_MAX];
 };
 
-static void list_disposed(void *pointer)
+/* Keys that count as one come last. Each is a string, or {"key_base64":…} if it is not UTF-8. */
+static void member_write(struct text *text, const struct kv_row *row, bool is_first,
+                         bool with_value)
 {
-    struct list *list = pointer;
+    const bool is_folded = row->mod_revision == 0;
 
-    list_page_close(&list->page);
-    free(list->out.bytes);
-    free(list->prefixes.bytes);
-}
-
-/* The length of a key up to its first delimiter behind the prefix, included. 0: it has none. */
-static size_t common_length(const struct list_cursor *cursor, const char *key, size_t key_len)
-{
-    const char *found;
-
-    if (cursor->delimiter_len == 0) {
-        return 0;
-    }
-    found = memmem(key + cursor->prefix_len, key_len - cursor->prefix_len, cursor->delimiter,
-                   cursor->delimiter_len);
-    return found != NULL ? (size_t)(found - key) + cursor->delimiter_len : 0;
-}
-
-/* As a text, or as {"key_base64":…} if it is not UTF-8. */
-static void prefix_add(struct list *list, const char *key, size_t n)
-{
-    static const char name[] = "\"key\":";
-    struct text text = {0};
-
-    row_write(&text, &(struct row){.key = key, .key_len = n});
-    text_add_string(&list->prefixes, list->n_prefixes++ > 0 ? "," : "");
-    if (text.failed) {
-        list->prefixes.failed = true;
-    } else if (memcmp(text.bytes, name, sizeof(name) - 1) == 0) {
-        text_add(&list->prefixes, text.bytes + sizeof(name) - 1, text.n - sizeof(name) + 1);
+    text_add_string(text, !is_first ? "," : is_folded ? "],\"prefixes\":[" : "");
+    if (is_folded && utf8_prefix(row->key.at, row->key.n) == row->key.n) {
+        json_put_stringn(text, NULL, row->key.at, row->key.n);
     } else {
-        text_add_string(&list->prefixes, "{");
-        text_add(&list->prefixes, text.bytes, text.n);
-        text_add_string(&list->prefixes, "}");
-    }
-    free(text.bytes);
-}
-
-/* False: the list is full, and the next page begins with this row. */
-static bool row_take(struct list *list, const struct list_row *row)
-{
-    const char *key = list->page.keys.bytes + row->key;
-    size_t common_len = common_length(&list->cursor, key, row->key_len);
-
-    if (common_len > 0 && common_len == list->common_len &&
-        memcmp(key, list->common, common_len) == 0) {
-        return true;
-    }
-    if (list->n == list->cursor.limit) {
-        return false;
-    }
-    list->n++;
-    list->common_len = common_len;
-    if (common_len > 0) {
-        memcpy(list->common, key, common_len);
-        prefix_add(list, key, common_len);
-        list->bytes += common_len;
-        return true;
-    }
-    text_add_string(&list->out, list->n_keys++ > 0 ? "," : "");
-    text_add(&list->out, list->page.texts.bytes + row->text, row->text_len);
-    list->bytes += row->text_len;
-    return true;
-}
-
-/* Begins the answer, unless a page has done that. */
-static void head_add(struct list *list)
-{
-    if (list->out.n == 0) {
-        char head[64];
-        snprintf(head, sizeof(head), "{\"revision\":%" PRIu64 ",\"keys\":[", list->page.revision);
-        text_add_string(&list->out, head);
+        json_object_begin(text, NULL);
+        row_write(text, row, with_value && !is_folded);
+        json_object_end(text);
     }
 }
 
-static void list_answer(struct list *list, bool more)
+static void key_write(struct text *text, const struct kv_row *row, bool is_first)
 {
-    struct request *request = list->page.request;
-    struct loop *loop = request->loop;
-    char next[LIST_CURSOR_TEXT_BYTES];
-    bool head = request->head;
-    h2o_req_t *req;
+    member_write(text, row, is_first, false);
+}
 
-    head_add(list);
-    text_add_string(&list->out, "]");
-    if (list->cursor.delimiter_len > 0) {
-        text_add_string(&list->out, ",\"prefixes\":[");
-        if (list->n_prefixes > 0) {
-            text_add(&list->out, list->prefixes.bytes, list->prefixes.n);
-        }
-        text_add_string(&list->out, "]");
-    }
-    if (more) {
-        list->cursor.revision = list->page.revision;
-        text_add_string(&list->out, ",\"next\":\"");
-        text_add(&list->out, next, list_cursor_write(&list->cursor, next));
-        text_add_string(&list->out, "\"");
-    }
-    text_add_string(&list->out, "}\n");
-    if (list->out.failed || list->prefixes.failed) {
-        respond_replica_error(request, REPLICA_NO_MEMORY, false);
+static void value_write(struct text *text, const struct kv_row *row, bool is_first)
+{
+    member_write(text, row, is_first, true);
+}
+
+static void list_answer(struct runner *runner)
+{
+    struct list_cursor *cursor = &((struct list *)runner)->cursor;
+    const struct kv_call *call = &runner->call;
+    const struct kv_page *page = &call->page;
+    char before[64], after[LIST_CURSOR_TEXT_BYTES + 64];
+
+    if (call->error == KV_COMPACTED || call->error == KV_ANSWER_TOO_LARGE) {
+        value_answer_compacted(request_take(runner->request), runner->loop,
+                               call->oldest != 0 ? call->oldest : call->revision,
+                               "the keys as of revision %" PRIu64 " are gone: list them anew",
+                               cursor->revision != 0 ? cursor->revision : call->revision);
         return;
     }
-    req = request_take(request);
-    if (head || value_answer_admit(req, loop, list->out.n)) {
-        respond_begin(req, loop, 200);
-        h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                       H2O_STRLIT("application/json"));
-        respond_body(req, list->out.bytes, list->out.n, head);
-    }
-}
-
-/* The first part behind the cursor that the caller may read. False: there is none. */
-static bool part_next(const struct list *list, struct permit_part *ret_part)
-{
-    return permit_part(list->page.loop, list->page.request->caller,
-                       scope_keys(list->cursor.from, list->cursor.from_len, list->to, list->to_len),
-                       ret_part);
-}
-
-/* Answers a list of which the caller may read no more. */
-static void list_end(struct list *list)
-{
-    struct list_page *page = &list->page;
-    const struct scope prefix =
-        scope_keys(list->cursor.from, list->cursor.prefix_len, list->to, list->to_len);
-    struct permit_part part;
-
-    if (!permit_part(page->loop, page->request->caller, prefix, &part) &&
-        !permit_request(page->request, RIGHT_READ, prefix)) {
+    if (native_call_failed(runner, false)) {
         return;
     }
-    if (page->revision == 0) {
-        struct tiers_position applied;
-        tiers_position_applied(page->loop->server->options.tiers, &applied);
-        page->revision = applied.revision;
+    const char *begin =
+        stpcpy(json_number_write(stpcpy(before, "{\"revision\":"), page->revision), ",\"keys\":[");
+    char *end =
+        stpcpy(after, cursor->delimiter_len > 0 && !page->has_folded ? "],\"prefixes\":[]" : "]");
+    if (page->more) {
+        cursor->revision = page->revision;
+        cursor->from_len = page->next.n;
+        memcpy(cursor->from, page->next.at, page->next.n);
+        end = stpcpy(end, ",\"next\":\"");
+        end = stpcpy(end + list_cursor_write(cursor, end), "\"");
     }
-    list_answer(list, false);
-}
-
-static void page_ask(struct list *list)
-{
-    const struct list_cursor *cursor = &list->cursor;
-    struct list_page *page = &list->page;
-    size_t at_once = cursor->values ? KEYS_AT_ONCE_VALUES : KEYS_AT_ONCE;
-
-    if (!part_next(list, &page->part)) {
-        list_end(list);
-        return;
-    }
-    page->keys_max = cursor->delimiter_len > 0 ? at_once : cursor->limit - list->n;
-    page->bytes_max = BYTES_MAX - list->bytes;
-    list_page_read(page);
-}
-
-/* Where the list goes on behind this page. False: nowhere. */
-static bool cursor_advance(struct list *list)
-{
-    const struct list_page *page = &list->page;
-    struct list_cursor *cursor = &list->cursor;
-    unsigned char behind[TIERS_KEY_BYTES_MAX + 1];
-    const unsigned char *from = page->end;
-    size_t from_len = page->end_len;
-
-    if (from_len > 0 && list->common_len > 0) {
-        const size_t n = range_prefix_end(list->common, list->common_len, behind);
-        if (n == 0 || grants_compare(behind, n, from, from_len) > 0) {
-            from = behind;
-            from_len = n;
-        }
-    }
-    /* Without the prefix it has left the range. */
-    if (from_len == 0 || from_len < cursor->prefix_len ||
-        memcmp(from, cursor->from, cursor->prefix_len) != 0) {
-        return false;
-    }
-    memcpy(cursor->from, from, from_len);
-    cursor->from_len = from_len;
-    struct permit_part part;
-    return part_next(list, &part);
-}
-
-/* The caller's rights may have changed while the page was read. */
-static bool page_is_permitted(const struct list *list)
-{
-    const struct permit_part *read = &list->page.part;
-    struct permit_part part;
-
-    return part_next(list, &part) &&
-           h2o_memis(part.from, part.from_len, read->from, read->from_len) &&
-           h2o_memis(part.to, part.to_len, read->to, read->to_len);
-}
-
-static void page_done(struct list_page *page)
-{
-    struct list *list = (struct list *)page;
-
-    if (!page_is_permitted(list)) {
-        page_ask(list);
-        return;
-    }
-    head_add(list);
-    for (size_t i = 0; i < page->n; i++) {
-        const struct list_row *row = &page->rows[i];
-        if (!row_take(list, row)) {
-            memcpy(list->cursor.from, page->keys.bytes + row->key, row->key_len);
-            list->cursor.from_len = row->key_len;
-            list_answer(list, true);
-            return;
-        }
-    }
-    if (!cursor_advance(list)) {
-        list_answer(list, false);
-    } else if (list->n == list->cursor.limit || list->bytes >= BYTES_MAX) {
-        list_answer(list, true);
-    } else {
-        page_ask(list);
-    }
-}
-
-static void confirmed(struct request *request, const struct replica_operation *operation)
-{
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, false);
-    } else {
-        page_ask(request->own);
-    }
+    end = stpcpy(end, "}\n");
+    native_call_answer(runner, h2o_iovec_init(before, (size_t)(begin - before)),
+                       blob_retain(page->blob), h2o_iovec_init(after, (size_t)(end - after)));
 }
 
 static void list_get(h2o_req_t *req, struct loop *loop)
 {
     struct list_query query;
-    struct list_cursor cursor;
-    struct request *request;
+    struct list_cursor read;
+    struct list *list;
     uint64_t given;
 
-    if (!query_parse(req, loop, &query, &given) || !cursor_of(req, loop, &query, given, &cursor) ||
-        !key_is_answered_here(req, loop, &query.usual)) {
+    if (!query_parse(req, loop, &query, &given) || !cursor_of(req, loop, &query, given, &read) ||
+        (list = native_call_new(req, loop, &query.usual, sizeof(*list), list_answer)) == NULL) {
         return;
     }
-    request = request_new(req, loop);
-    if (request == NULL) {
-        return;
-    }
-    struct list *list = h2o_mem_alloc_shared(&req->pool, sizeof(*list), list_disposed);
-    memset(list, 0, sizeof(*list));
-    list->cursor = cursor;
-    list->page.request = request;
-    list->page.loop = loop;
-    list->page.values = cursor.values;
-    list->page.revision = cursor.revision;
-    list->page.done = page_done;
-    list->to_len = range_prefix_end(cursor.from, cursor.prefix_len, list->to);
-    request->own = list;
-    request->head = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
-    if (query.usual.level == URI_LEVEL_CONSISTENT) {
-        request_submit_consistent(request, confirmed);
-    } else {
-        page_ask(list);
-    }
+    const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
+    const char *from = (const char *)cursor->from;
+    kv_range(&list->runner.call,
+             &(struct kv_range){.key = {from, cursor->prefix_len},
+                                .is_prefix = true,
+                                .limit = (int64_t)cursor->limit,
+                                .revision = cursor->revision < INT64_MAX ? (int64_t)cursor->revision
+                                                                         : INT64_MAX,
+                                .keys_only = !cursor->values},
+             &(struct kv_list){.encode = cursor->values ? value_write : key_write,
+                               .from = {from, cursor->from_len},
+                               .separator = {cursor->delimiter, cursor->delimiter_len},
+                               .folds_last = true,
+                               .bytes_enough = BYTES_MAX,
+                               .bytes_max = SIZE_MAX,
+                               .skips_hidden = true});
+    runner_run(&list->runner);
 }
 
 /* ---- Deleting a range ---- */
@@ -443,35 +247,34 @@ static void deleted(struct request *request, const struct replica_operation *ope
         return;
     }
     n = snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"deleted\":%" PRIu32 "}\n",
-                 operation->revision, operation->counts[request->fence]);
+                 operation->revision, operation->counts[*(const size_t *)request->own]);
     respond_json(request_take(request), loop, 200, text, (size_t)n);
 }
 
 static void list_delete(h2o_req_t *req, struct loop *loop)
 {
     struct list_query query;
-    struct change change = {.fence = SIZE_MAX};
+    struct kv_write write = {0};
     unsigned char end[TIERS_KEY_BYTES_MAX + 1];
     struct request *request;
 
     if (!delete_query_parse(req, loop, &query) ||
         !caller_may(req, loop, RIGHT_WRITE,
                     permit_scope_prefix(query.prefix.bytes, query.prefix.n, end)) ||
-        conditions_are_refused(req, loop) || !change_read_fields(req, loop, &change)) {
+        conditions_are_refused(req, loop) || !change_read_origin(req, loop, &write.origin)) {
         return;
     }
     request = request_new(req, loop);
     if (request == NULL) {
         return;
     }
-    request->fence = change.n;
-    change.ops[change.n++] = (struct command_op){
-        .type = COMMAND_OP_DELETE_RANGE,
-        .key = query.prefix.n > 0 ? query.prefix.bytes : "", /* The lowest key is a zero byte */
-        .key_len = query.prefix.n > 0 ? query.prefix.n : 1,
-        .value = end,
-        .value_len = range_prefix_end(query.prefix.bytes, query.prefix.n, end)};
-    request_submit(request, replica_command_new(COMMAND_TXN, change.ops, change.n), deleted);
+    size_t *first = request->own = h2o_mem_alloc_pool(&req->pool, sizeof(*first));
+    const struct kv_change change = {
+        .type = KV_CHANGE_DELETE_RANGE,
+        .key = {query.prefix.bytes, query.prefix.n},
+        .value = {(const char *)end, range_prefix_end(query.prefix.bytes, query.prefix.n, end)}};
+    *first = kv_write_first(&write.origin);
+    request_submit(request, kv_write_operation(&write, &change, 1), deleted);
 }
 
 /* ---- The endpoint ---- */

@@ -9,6 +9,7 @@
  * has gone away. A client whose right has ended while it waited gives the lock back, and gets no token. */
 #include "api/native/lock.h"
 
+#include "api/native/call.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
 #include "api/native/lock_wait.h"
@@ -17,8 +18,6 @@
 #include "common/base64.h"
 #include "common/duration.h"
 #include "front/request.h"
-#include "http/lease_check.h"
-#include "http/lease_maker.h"
 #include "http/parameters.h"
 #include "http/respond.h"
 
@@ -32,6 +31,7 @@
 
 /* In the request's pool. */
 struct taking {
+    struct runner *runner; /* For what is asked about the lease */
     uint64_t lease;
     bool is_made;      /* The lease was made for this lock */
     bool is_confirmed; /* This node has applied what was committed when the request came */
@@ -53,15 +53,11 @@ static void send_off(const struct request *request, struct replica_operation *op
 /* Deletes request->key if that lease holds it. */
 static struct replica_operation *release_new(const struct request *request, uint64_t lease)
 {
-    const struct command_op ops[] = {
-        {.type = COMMAND_OP_GUARD,
-         .options = COMMAND_GUARD(COMMAND_HOLDER, COMMAND_EQUAL),
-         .key = request->key,
-         .key_len = request->key_len,
-         .flags = lease},
-        {.type = COMMAND_OP_DELETE, .key = request->key, .key_len = request->key_len}};
+    const struct kv_bytes key = {request->key, request->key_len};
 
-    return replica_command_new(COMMAND_TXN, ops, 2);
+    return kv_write_operation(
+        &(struct kv_write){.guards = {{key, KV_COMPARE_HOLDER, KV_EQUAL, lease}}, .n_guards = 1},
+        &(struct kv_change){.type = KV_CHANGE_DELETE, .key = key}, 1);
 }
 
 /* ---- Taking ---- */
@@ -190,19 +186,15 @@ static void lock_submit(struct request *request)
 {
     static const struct lock_wait_type wait_type = {locked, abandoned};
     const struct taking *taking = request->own;
-    const struct command_op ops[] = {{.type = COMMAND_OP_GUARD,
-                                      .options = COMMAND_GUARD(COMMAND_IS_DATA, COMMAND_EQUAL),
-                                      .key = request->key,
-                                      .key_len = request->key_len,
-                                      .flags = 0},
-                                     {.type = COMMAND_OP_LOCK,
-                                      .options = COMMAND_LOCK_ENDS,
-                                      .key = request->key,
-                                      .key_len = request->key_len,
-                                      .value = taking->value,
-                                      .value_len = taking->value_len,
-                                      .lease = taking->lease}};
-    struct replica_operation *lock = replica_command_new(COMMAND_TXN, ops, 2);
+    const struct kv_bytes key = {request->key, request->key_len};
+    struct replica_operation *lock = kv_write_operation(
+        &(struct kv_write){.guards = {{key, KV_COMPARE_IS_DATA, KV_EQUAL, 0}}, .n_guards = 1},
+        &(struct kv_change){.type = KV_CHANGE_LOCK,
+                            .key = key,
+                            .value = {taking->value, taking->value_len},
+                            .lease = taking->lease,
+                            .ends_with_holder = true},
+        1);
 
     if (lock != NULL) {
         lock->wait_ms = taking->wait_ms;
@@ -217,14 +209,32 @@ static void lock_submit(struct request *request)
     }
 }
 
-static void leased(struct request *request, const struct replica_operation *operation)
+static void leased(struct runner *runner)
 {
-    if (operation->status != 0) {
-        request->vanished = NULL;
-        respond_replica_error(request, operation->status, true);
-    } else {
-        lock_submit(request);
+    if (runner->call.error != KV_OK) {
+        runner->request->vanished = NULL;
     }
+    if (!native_call_failed(runner, true)) {
+        lock_submit(runner->request);
+    }
+}
+
+/* Makes the lease, or checks that the caller may use its own. */
+static void lease_prepare(struct request *request)
+{
+    const struct taking *taking = request->own;
+    struct kv_call *call = &taking->runner->call;
+
+    if (taking->is_made) {
+        request->vanished = lease_give_up;
+        kv_lease_grant(call, &(struct kv_grant){.id = taking->lease,
+                                                .ttl_ms = taking->ttl_ms,
+                                                .kind = LEASE_KIND_LOCK});
+    } else {
+        kv_lease_permit(call, (struct kv_lease_use){.lease = taking->lease,
+                                                    .key = {request->key, request->key_len}});
+    }
+    runner_run(taking->runner);
 }
 
 static void confirmed(struct request *request, const struct replica_operation *operation);
@@ -244,14 +254,8 @@ static void present_read(struct request *request, int status, const struct tiers
         data_answer(request);
     } else if (status != 0 && status != TIERS_NOT_FOUND) {
         value_answer_error(request_take(request), loop, status);
-    } else if (taking->is_made) {
-        char text[LEASE_MAKER_TEXT_BYTES];
-        lease_maker_sign(request->caller, LEASE_KIND_LOCK, text);
-        request->vanished = lease_give_up;
-        request_submit(request, replica_lease_set_new(taking->lease, taking->ttl_ms, text), leased);
     } else {
-        lease_check_one(request, (struct lease_use){taking->lease, request->key, request->key_len},
-                        lock_submit);
+        lease_prepare(request);
     }
 }
 
@@ -335,16 +339,18 @@ static bool waited_read(h2o_req_t *req, struct loop *loop, struct taking *taking
 static void lock_take(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
 {
     struct taking *taking = h2o_mem_alloc_pool(&req->pool, sizeof(*taking));
-    struct request *request;
+    struct runner *runner;
 
     *taking = (struct taking){0};
     if (!body_read(req, loop, taking) || !waited_read(req, loop, taking) ||
-        (request = request_new(req, loop)) == NULL) {
+        (runner = native_call_new(req, loop, NULL, sizeof(*runner), leased)) == NULL) {
         return;
     }
+    struct request *request = runner->request;
+    taking->runner = runner;
     if (taking->lease == 0) {
         taking->is_made = true;
-        taking->lease = lease_id_new();
+        taking->lease = kv_lease_id_new();
         taking->ttl_ms = taking->ttl_ms != 0 ? taking->ttl_ms : TTL_MS_DEFAULT;
     }
     request->own = taking;
@@ -392,19 +398,25 @@ static void released(struct request *request, const struct replica_operation *op
     respond_json(request_take(request), request->loop, 200, text, (size_t)n);
 }
 
-static void lease_found(struct request *request, const struct replica_operation *operation)
+/* Asks what kind the lease is, and then whether the caller may end it. */
+static void lease_found(struct runner *runner)
 {
+    struct request *request = runner->request;
     struct giving *giving = request->own;
+    struct kv_call *call = &runner->call;
 
-    if (operation->status == REPLICA_NO_LEASE) {
-        lock_lost(request);
-    } else if (operation->status != 0) {
-        respond_replica_error(request, operation->status, true);
-    } else {
-        giving->ends_lease = lease_is_of_lock(operation->lease->text, operation->lease->text_len) &&
-                             lease_check_found(request->loop, request->caller, operation->lease);
-        request_submit(request, release_new(request, giving->lease), released);
+    if (call->error == KV_LEASE_DENIED) {
+        giving->ends_lease = false;
+    } else if (native_call_failed(runner, true)) {
+        return;
+    } else if (!giving->ends_lease &&
+               h2o_memis(call->lease.kind.at, call->lease.kind.n, H2O_STRLIT(LEASE_KIND_LOCK))) {
+        giving->ends_lease = true;
+        kv_lease_permit(call, (struct kv_lease_use){.lease = giving->lease, .is_question = true});
+        runner_run(runner);
+        return;
     }
+    request_submit(request, release_new(request, giving->lease), released);
 }
 
 static bool giving_read(h2o_req_t *req, struct loop *loop, struct giving *ret_giving)
@@ -428,16 +440,18 @@ static bool giving_read(h2o_req_t *req, struct loop *loop, struct giving *ret_gi
 static void lock_give(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
 {
     struct giving *giving = h2o_mem_alloc_pool(&req->pool, sizeof(*giving));
-    struct request *request;
+    struct runner *runner;
 
     *giving = (struct giving){0};
-    if (!giving_read(req, loop, giving) || (request = request_new(req, loop)) == NULL) {
+    if (!giving_read(req, loop, giving) ||
+        (runner = native_call_new(req, loop, NULL, sizeof(*runner), lease_found)) == NULL) {
         return;
     }
-    request->own = giving;
-    request->key = key;
-    request->key_len = key_len;
-    request_submit(request, replica_lease_new(REPLICA_LEASE_GET, giving->lease), lease_found);
+    runner->request->own = giving;
+    runner->request->key = key;
+    runner->request->key_len = key_len;
+    kv_lease_find(&runner->call, giving->lease);
+    runner_run(runner);
 }
 
 void lock_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)

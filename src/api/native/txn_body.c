@@ -1,6 +1,7 @@
 /* See txn_body.h. */
 #include "api/native/txn_body.h"
 
+#include "api/native/change.h"
 #include "common/base64.h"
 #include "http/body.h"
 #include "tiers/tiers.h"
@@ -16,12 +17,12 @@
 #define MEMBERS_MAX 16
 #define PLACE_BYTES 32
 
-static const char *const part_names[] = {"if", "then", "else"};
-
-/* What is being read, for messages. */
+/* What is being read. */
 struct place {
-    char text[PLACE_BYTES];
+    char text[PLACE_BYTES]; /* For messages */
     struct body_error *error;
+    struct arena *arena;
+    size_t value_bytes_max;
 };
 
 static bool refuse(const struct place *place, const char *what)
@@ -34,37 +35,39 @@ static bool member_refuse(const struct place *place, const char *name, const cha
     return body_refuse(place->error, 400, "invalid_body", "%s: %s %s", place->text, name, what);
 }
 
-static bool base64_read(const struct body_member *member, const void **ret_bytes, size_t *ret_n)
+static bool out_of_memory(const struct place *place)
 {
-    *ret_bytes = member->value;
-    return base64_decode_in_place((char *)(uintptr_t)member->value, member->value_len, ret_n);
+    return body_refuse(place->error, 503, "out_of_memory", "out of memory");
 }
 
-/* Finds NAME, or NAME_base64. *ret_found: whether there is one. */
+/* Copies NAME, or NAME_base64, into the arena. ret_bytes->at stays NULL if there is neither. */
 static bool bytes_find(const struct place *place, const struct body_object *object,
-                       const char *name, bool texts_only, const void **ret_bytes, size_t *ret_n,
-                       bool *ret_found)
+                       const char *name, bool texts_only, struct kv_bytes *ret_bytes)
 {
-    char encoded[32];
-    const struct body_member *member = body_object_find(object, name);
+    char encoded_name[32];
+    const struct body_member *plain = body_object_find(object, name);
 
-    snprintf(encoded, sizeof(encoded), "%s_base64", name);
-    *ret_found = true;
-    if (member != NULL) {
-        if (body_object_find(object, encoded) != NULL) {
-            return member_refuse(place, name, "stands there twice, as text and as base64");
-        }
-        if (member->kind == BODY_NULL || (texts_only && member->kind != BODY_TEXT)) {
-            return member_refuse(place, name, texts_only ? "must be a text" : "must not be null");
-        }
-        *ret_bytes = member->value;
-        *ret_n = member->value_len;
+    stpcpy(stpcpy(encoded_name, name), "_base64");
+    const struct body_member *encoded = body_object_find(object, encoded_name);
+    const struct body_member *member = plain != NULL ? plain : encoded;
+    if (member == NULL) {
         return true;
     }
-    member = body_object_find(object, encoded);
-    *ret_found = member != NULL;
-    return member == NULL || (member->kind == BODY_TEXT && base64_read(member, ret_bytes, ret_n)) ||
-           member_refuse(place, encoded, "must be base64");
+    if (plain != NULL && encoded != NULL) {
+        return member_refuse(place, name, "stands there twice, as text and as base64");
+    }
+    if (plain != NULL && (plain->kind == BODY_NULL || (texts_only && plain->kind != BODY_TEXT))) {
+        return member_refuse(place, name, texts_only ? "must be a text" : "must not be null");
+    }
+    char *copy = arena_copy(place->arena, member->value, member->value_len);
+    *ret_bytes = (struct kv_bytes){copy, member->value_len};
+    if (copy == NULL) {
+        return out_of_memory(place);
+    }
+    return plain != NULL ||
+           (encoded->kind == BODY_TEXT &&
+            base64_decode_in_place(copy, encoded->value_len, &ret_bytes->n)) ||
+           member_refuse(place, encoded_name, "must be base64");
 }
 
 /* Reads a whole number that stands as a number or as a text. An absent one leaves *ret_number. */
@@ -109,9 +112,9 @@ static bool ttl_find(const struct place *place, const struct body_object *object
            refuse(place, "ttl must be a duration such as \"30s\"");
 }
 
-static bool key_valid(const struct place *place, const struct txn_item *item)
+static bool key_valid(const struct place *place, struct kv_bytes key)
 {
-    return (item->key_len >= 1 && item->key_len <= TIERS_KEY_BYTES_MAX) ||
+    return (key.n >= 1 && key.n <= TIERS_KEY_BYTES_MAX) ||
            refuse(place, "a key has 1 to 511 bytes");
 }
 
@@ -135,108 +138,144 @@ static bool only(const struct place *place, const struct body_object *object,
     return true;
 }
 
-static bool condition_read(const struct place *place, size_t value_bytes_max, struct txn_item *item)
+static bool condition_read(const struct place *place, const struct body_object *object, void *item)
 {
     static const char *const names[] = {"key",          "key_base64", "not",      "value",
                                         "value_base64", "exists",     "revision", "created",
                                         "version",      "lease",      "token",    NULL};
     static const struct {
         const char *name;
-        enum txn_kind kind;
-    } numbers[] = {{"revision", TXN_REVISION},
-                   {"created", TXN_CREATED},
-                   {"version", TXN_VERSION},
-                   {"lease", TXN_LEASE},
-                   {"token", TXN_TOKEN}};
-    const struct body_object *object = &item->object;
-    bool found, exists = false;
+        enum kv_compare_target target;
+    } numbers[] = {{"revision", KV_COMPARE_MOD},
+                   {"created", KV_COMPARE_CREATE},
+                   {"version", KV_COMPARE_VERSION},
+                   {"lease", KV_COMPARE_LEASE},
+                   {"token", KV_COMPARE_TOKEN}};
+    struct kv_compare *compare = item;
+    bool is_not = false, exists = false;
+    uint64_t number = 0;
     unsigned n = 0;
 
-    (void)value_bytes_max;
-    if (!only(place, object, names) ||
-        !bytes_find(place, object, "key", true, &item->key, &item->key_len, &found) ||
-        !key_valid(place, item) || !flag_find(place, object, "not", &item->is_not) ||
+    if (!only(place, object, names) || !bytes_find(place, object, "key", true, &compare->key) ||
+        !key_valid(place, compare->key) || !flag_find(place, object, "not", &is_not) ||
         !flag_find(place, object, "exists", &exists)) {
         return false;
     }
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         if (body_object_find(object, numbers[i].name) != NULL) {
-            item->kind = numbers[i].kind;
+            compare->target = numbers[i].target;
             n++;
-            if (!number_find(place, object, numbers[i].name, &item->number)) {
+            if (!number_find(place, object, numbers[i].name, &number)) {
                 return false;
             }
         }
     }
-    if (body_object_find(object, "exists") != NULL) {
-        item->kind = TXN_EXISTS;
-        item->number = exists;
+    if (body_object_find(object, "exists") != NULL) { /* Then its revision is not 0 */
+        compare->target = KV_COMPARE_MOD;
         n++;
     }
-    if (!bytes_find(place, object, "value", false, &item->value, &item->value_len, &found)) {
+    if (!bytes_find(place, object, "value", false, &compare->value)) {
         return false;
     }
-    if (found) {
-        item->kind = TXN_VALUE;
+    if (compare->value.at != NULL) {
+        compare->target = KV_COMPARE_VALUE;
         n++;
     }
+    compare->number = (int64_t)number;
+    compare->result = is_not != exists ? KV_NOT_EQUAL : KV_EQUAL;
+    compare->holds_if_absent = is_not;
     return n == 1 || refuse(place, "a condition has exactly one of revision, created, version, "
                                    "lease, token, exists and value");
 }
 
-static bool operation_read(const struct place *place, size_t value_bytes_max, struct txn_item *item)
+static bool put_read(const struct place *place, const struct body_object *object,
+                     struct kv_put *put)
 {
     static const char *const names[] = {"put",   "put_base64", "value", "value_base64",
                                         "flags", "lease",      "ttl",   NULL};
-    static const char *const delete_names[] = {"delete", "delete_base64", "prefix", NULL};
-    static const char *const get_names[] = {"get", "get_base64", NULL};
-    const struct body_object *object = &item->object;
-    bool found, prefix = false;
+    uint64_t lease = 0, ttl_ms = 0;
 
-    if (!bytes_find(place, object, "put", true, &item->key, &item->key_len, &found)) {
+    if (!only(place, object, names) || !key_valid(place, put->key) ||
+        !bytes_find(place, object, "value", false, &put->value)) {
         return false;
     }
-    if (found) {
-        item->kind = TXN_PUT;
-        if (!only(place, object, names) || !key_valid(place, item) ||
-            !bytes_find(place, object, "value", false, &item->value, &item->value_len, &found)) {
-            return false;
-        }
-        if (item->value_len > value_bytes_max) {
-            return body_refuse(place->error, 413, "value_too_large",
-                               "%s: the value has %zu bytes; max_value_bytes allows at most %zu",
-                               place->text, item->value_len, value_bytes_max);
-        }
-        return (found || refuse(place, "a put needs a value")) &&
-               number_find(place, object, "flags", &item->flags) &&
-               number_find(place, object, "lease", &item->lease) &&
-               ttl_find(place, object, &item->ttl_ms);
+    if (put->value.n > place->value_bytes_max) {
+        return body_refuse(place->error, 413, "value_too_large",
+                           "%s: the value has %zu bytes; max_value_bytes allows at most %zu",
+                           place->text, put->value.n, place->value_bytes_max);
     }
-    if (!bytes_find(place, object, "delete", true, &item->key, &item->key_len, &found) ||
-        !flag_find(place, object, "prefix", &prefix)) {
-        return false;
-    }
-    if (found) {
-        item->kind = prefix ? TXN_DELETE_PREFIX : TXN_DELETE;
-        return only(place, object, delete_names) && key_valid(place, item);
-    }
-    item->kind = TXN_GET;
-    if (!bytes_find(place, object, "get", true, &item->key, &item->key_len, &found)) {
-        return false;
-    }
-    return found ? only(place, object, get_names) && key_valid(place, item)
-                 : refuse(place, "an operation is one of put, delete and get");
+    const bool is_valid = (put->value.at != NULL || refuse(place, "a put needs a value")) &&
+                          number_find(place, object, "flags", &put->flags) &&
+                          number_find(place, object, "lease", &lease) &&
+                          ttl_find(place, object, &ttl_ms);
+    put->lease = (int64_t)lease;
+    put->expires_ms = change_expires_ms(ttl_ms);
+    return is_valid;
 }
 
-typedef bool (*item_reader)(const struct place *place, size_t value_bytes_max,
-                            struct txn_item *item);
-
-static bool items_read(const struct body_object *object, const char *name, item_reader read,
-                       size_t value_bytes_max, struct txn_items *items,
-                       struct body_error *ret_error)
+static bool operation_read(const struct place *place, const struct body_object *object, void *item)
 {
-    const struct body_member *member = body_object_find(object, name);
-    struct place place = {.error = ret_error};
+    static const char *const delete_names[] = {"delete", "delete_base64", "prefix", NULL};
+    static const char *const get_names[] = {"get", "get_base64", NULL};
+    struct kv_op *op = item;
+    struct kv_bytes key = {0};
+    bool is_prefix = false;
+
+    if (!bytes_find(place, object, "put", true, &key)) {
+        return false;
+    }
+    if (key.at != NULL) {
+        *op = (struct kv_op){.type = KV_PUT, .put = {.key = key, .sets_flags = true}};
+        return put_read(place, object, &op->put);
+    }
+    if (!bytes_find(place, object, "delete", true, &key) ||
+        !flag_find(place, object, "prefix", &is_prefix)) {
+        return false;
+    }
+    if (key.at != NULL) {
+        *op =
+            (struct kv_op){.type = KV_DELETE, .delete_range = {.key = key, .is_prefix = is_prefix}};
+        return only(place, object, delete_names) && key_valid(place, key);
+    }
+    if (!bytes_find(place, object, "get", true, &key)) {
+        return false;
+    }
+    *op = (struct kv_op){.type = KV_RANGE, .range.key = key};
+    return key.at != NULL ? only(place, object, get_names) && key_valid(place, key)
+                          : refuse(place, "an operation is one of put, delete and get");
+}
+
+/* A row as GET answers it. What the server sets itself, such as revisions, has no effect. */
+static bool row_read(const struct place *place, const struct body_object *object, void *item)
+{
+    struct kv_op *op = item;
+    struct kv_put *put = &op->put;
+
+    *op = (struct kv_op){.type = KV_PUT, .put.sets_flags = true};
+    if (!bytes_find(place, object, "key", true, &put->key) || !key_valid(place, put->key) ||
+        !number_find(place, object, "flags", &put->flags) ||
+        !bytes_find(place, object, "value", false, &put->value)) {
+        return false;
+    }
+    return put->value.at != NULL
+               ? put->value.n <= place->value_bytes_max ||
+                     refuse(place, "the value is larger than max_value_bytes")
+               : refuse(place, "a row needs a value: list the keys with their values");
+}
+
+/* The elements of an array. */
+struct items {
+    bool (*read)(const struct place *place, const struct body_object *object, void *item);
+    size_t size;
+    void *items;
+    size_t n;
+};
+
+static bool items_read(struct place place, const struct body_object *body, const char *name,
+                       struct items *items)
+{
+    const struct body_member *member = body_object_find(body, name);
+    struct body_object object;
     struct body_list list;
     const char *text;
     size_t n, capacity = 0;
@@ -248,113 +287,80 @@ static bool items_read(const struct body_object *object, const char *name, item_
     if (!body_list_open(member, &list)) {
         return refuse(&place, "must be an array");
     }
-    for (size_t i = 0; body_list_next(&list, &text, &n); i++) {
-        snprintf(place.text, sizeof(place.text), "%s[%zu]", name, i);
-        if (i == ITEMS_MAX) {
-            return body_refuse(ret_error, 413, "too_many_operations", "%s has more than %d members",
-                               name, ITEMS_MAX);
+    for (; body_list_next(&list, &text, &n); items->n++) {
+        snprintf(place.text, sizeof(place.text), "%s[%zu]", name, items->n);
+        if (items->n == ITEMS_MAX) {
+            return body_refuse(place.error, 413, "too_many_operations",
+                               "%s has more than %d members", name, ITEMS_MAX);
         }
-        if (i == capacity) {
-            capacity = 2 * capacity + 8;
-            struct txn_item *grown = realloc(items->items, capacity * sizeof(*grown));
-            if (grown == NULL) {
-                return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
-            }
-            items->items = grown;
+        if (!arena_reserve(place.arena, &items->items, items->n, &capacity, items->size)) {
+            return out_of_memory(&place);
         }
-        struct txn_item *item = &items->items[i];
-        *item = (struct txn_item){0};
         if (text[0] != '{') {
             return refuse(&place, "must be an object");
         }
-        if (!body_object_read(text, n, MEMBERS_MAX, &item->object, ret_error)) {
+        if (!body_object_read(text, n, MEMBERS_MAX, &object, place.error)) {
             return false;
         }
-        items->n++;
-        if (!read(&place, value_bytes_max, item)) {
+        const bool is_valid = items->read(
+            &place, &object, memset((char *)items->items + items->n * items->size, 0, items->size));
+        body_object_free(&object);
+        if (!is_valid) {
             return false;
         }
     }
     return true;
 }
 
-bool txn_body_read(const char *bytes, size_t n, size_t value_bytes_max, struct txn_body *ret_body,
-                   struct body_error *ret_error)
+static struct kv_branch *branch_keep(const struct place *place, const struct kv_branch *branch)
+{
+    struct kv_branch *copy = arena_copy(place->arena, branch, sizeof(*branch));
+
+    return copy != NULL || out_of_memory(place) ? copy : NULL;
+}
+
+struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n,
+                                size_t value_bytes_max, struct body_error *ret_error)
 {
     static const char *const names[] = {"if", "then", "else", NULL};
-    const struct place place = {.text = "the body", .error = ret_error};
-    struct txn_body body = {0};
+    const struct place place = {"the body", ret_error, arena, value_bytes_max};
+    struct items conditions = {.read = condition_read, .size = sizeof(struct kv_compare)};
+    struct items success = {.read = operation_read, .size = sizeof(struct kv_op)},
+                 failure = success;
     struct body_object object;
-    bool ok;
 
     if (!body_object_read(bytes, n, MEMBERS_MAX, &object, ret_error)) {
         body_fault_add_example(ret_error, "{\"then\":[{\"put\":\"key\",\"value\":\"text\"}]}");
-        return false;
+        return NULL;
     }
-    ok = only(&place, &object, names);
-    for (int part = 0; part < TXN_PARTS && ok; part++) {
-        ok = items_read(&object, part_names[part], part == TXN_IF ? condition_read : operation_read,
-                        value_bytes_max, &body.parts[part], ret_error);
-    }
-    if (ok && body.parts[TXN_IF].n + body.parts[TXN_THEN].n + body.parts[TXN_ELSE].n == 0) {
-        ok = refuse(&place, "there is nothing to do: name `if`, `then` or `else`");
-    }
+    const bool is_valid = only(&place, &object, names) &&
+                          items_read(place, &object, "if", &conditions) &&
+                          items_read(place, &object, "then", &success) &&
+                          items_read(place, &object, "else", &failure) &&
+                          (conditions.n + success.n + failure.n > 0 ||
+                           refuse(&place, "there is nothing to do: name `if`, `then` or `else`"));
     body_object_free(&object);
-    if (!ok) {
-        txn_body_free(&body);
-        return false;
-    }
-    *ret_body = body;
-    return true;
+    return is_valid ? branch_keep(&place, &(struct kv_branch){conditions.items,
+                                                              conditions.n,
+                                                              {success.items, success.n},
+                                                              {failure.items, failure.n}})
+                    : NULL;
 }
 
-/* A row as GET answers it. What the server sets itself, such as revisions, has no effect. */
-static bool row_read(const struct place *place, size_t value_bytes_max, struct txn_item *item)
+struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, size_t n,
+                                     size_t value_bytes_max, struct body_error *ret_error)
 {
-    const struct body_object *object = &item->object;
-    bool found;
-
-    item->kind = TXN_PUT;
-    if (!bytes_find(place, object, "key", true, &item->key, &item->key_len, &found) ||
-        !key_valid(place, item) || !number_find(place, object, "flags", &item->flags) ||
-        !bytes_find(place, object, "value", false, &item->value, &item->value_len, &found)) {
-        return false;
-    }
-    return found ? item->value_len <= value_bytes_max ||
-                       refuse(place, "the value is larger than max_value_bytes")
-                 : refuse(place, "a row needs a value: list the keys with their values");
-}
-
-bool txn_body_read_rows(const char *bytes, size_t n, size_t value_bytes_max,
-                        struct txn_body *ret_body, struct body_error *ret_error)
-{
-    const struct place place = {.text = "the body", .error = ret_error};
-    struct txn_body body = {0};
+    const struct place place = {"the body", ret_error, arena, value_bytes_max};
+    struct items rows = {.read = row_read, .size = sizeof(struct kv_op)};
     struct body_object object;
-    bool ok;
 
     if (!body_object_read(bytes, n, MEMBERS_MAX, &object, ret_error)) {
         body_fault_add_example(ret_error, "{\"keys\":[{\"key\":\"key\",\"value\":\"text\"}]}");
-        return false;
+        return NULL;
     }
-    ok = items_read(&object, "keys", row_read, value_bytes_max, &body.parts[TXN_THEN], ret_error) &&
-         (body.parts[TXN_THEN].n > 0 || refuse(&place, "it has no rows in `keys`"));
+    const bool is_valid = items_read(place, &object, "keys", &rows) &&
+                          (rows.n > 0 || refuse(&place, "it has no rows in `keys`"));
     body_object_free(&object);
-    if (!ok) {
-        txn_body_free(&body);
-        return false;
-    }
-    *ret_body = body;
-    return true;
-}
-
-void txn_body_free(struct txn_body *body)
-{
-    for (int part = 0; part < TXN_PARTS; part++) {
-        for (size_t i = 0; i < body->parts[part].n; i++) {
-            body_object_free(&body->parts[part].items[i].object);
-        }
-        free(body->parts[part].items);
-    }
-    *body = (struct txn_body){0};
+    return is_valid ? branch_keep(&place, &(struct kv_branch){.success = {rows.items, rows.n}})
+                    : NULL;
 }

@@ -58,13 +58,9 @@ void value_answer_add_etag(h2o_req_t *req, uint64_t revision)
                    etag_write(text, revision));
 }
 
-void value_answer_add_age(h2o_req_t *req, struct loop *loop)
+void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms)
 {
-    struct tiers_position position;
-
-    tiers_position_applied(loop->server->options.tiers, &position);
-    add_number(req, H2O_STRLIT("tierkv-applied-index"), position.index);
-    const uint64_t age_ms = loop_state_age_ms(loop);
+    add_number(req, H2O_STRLIT("tierkv-applied-index"), index);
     if (age_ms != UINT64_MAX) {
         add_number(req, H2O_STRLIT("tierkv-last-contact-ms"), age_ms);
     }
@@ -309,22 +305,6 @@ static void send_large(h2o_req_t *req, struct loop *loop, const struct asked *as
     h2o_timeout_link(loop->context.loop, &loop->context.zero_timeout, &large->turn_end);
 }
 
-struct row value_answer_row(const struct tiers_record *record)
-{
-    const struct tiers_meta *meta = tiers_record_meta(record);
-
-    return (struct row){.key = tiers_record_key(record),
-                        .key_len = record->key_len,
-                        .value = tiers_record_value(record),
-                        .value_len = record->value_len,
-                        .revision = meta->mod_revision,
-                        .created = meta->create_revision,
-                        .version = meta->version,
-                        .flags = meta->flags,
-                        .expires_ms = meta->expires_ms,
-                        .claims = tiers_record_claims(record)};
-}
-
 static void text_release(void *pointer)
 {
     free(((struct text *)pointer)->bytes);
@@ -334,11 +314,11 @@ static void text_release(void *pointer)
 static void send_row(h2o_req_t *req, struct loop *loop, const struct asked *asked,
                      const struct tiers_record *record)
 {
-    const struct row row = value_answer_row(record);
+    const struct kv_row row = row_of_record(record);
     size_t value_bytes;
 
-    if (!json_text_measure(row.value, row.value_len, &value_bytes)) {
-        value_bytes = row.value_len / 3 * 4;
+    if (!json_text_measure(row.value.at, row.value.n, &value_bytes)) {
+        value_bytes = row.value.n / 3 * 4;
     }
     if (!room_find(req, loop, asked, record, value_bytes)) {
         return;
@@ -346,7 +326,7 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct asked *aske
     struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_release);
     *text = (struct text){0};
     text_add(text, "{", 1);
-    row_write(text, &row);
+    row_write(text, &row, true);
     text_add(text, "}\n", 2);
     if (text->failed) {
         tiers_record_release(record);

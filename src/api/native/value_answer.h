@@ -6,17 +6,15 @@
 #include "front/loop.h"
 #include "http/uri.h"
 
-/* Adds which state this node has applied, and when it last heard from a leader. Call this before a
- * stale read begins, so that the result is at least as new. */
-void value_answer_add_age(h2o_req_t *req, struct loop *loop);
+/* Adds which log index this node had applied, and how old that state was. Both are from before a stale read, so
+ * that its result is at least as new. */
+void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms);
 
 /* Answers with the result of a read, at once or at the end of the loop's turn. Takes over the
  * reference to the record. `key` lives in the request's pool. */
 void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
                   const char *key, size_t key_len, int status, const struct tiers_record *record);
 
-/* The record as a row. */
-struct row value_answer_row(const struct tiers_record *record);
 /* Adds the ETag of that revision. */
 void value_answer_add_etag(h2o_req_t *req, uint64_t revision);
 /* Answers 410: the history, which begins with revision `oldest`, lacks what was asked for. The message

@@ -11,6 +11,7 @@
  * elsewhere after the last id. */
 #include "api/native/watch.h"
 
+#include "api/native/call.h"
 #include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "api/native/watch_state.h"
@@ -230,40 +231,48 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     }
 }
 
-/* What there is, in one answer */
-struct poll_state {
-    h2o_req_t *req;
-    struct loop *loop;
-    struct watch_state *state;
-};
+/* ---- What there is, in one answer ---- */
 
-static void state_read(void *owner, int status, struct watch_page *page)
+static void state_read(struct runner *runner)
 {
-    const struct poll_state *poll = owner;
+    const struct kv_page *page = &runner->call.page;
+    char head[64];
 
-    if (!caller_may(poll->req, poll->loop, RIGHT_READ,
-                    subscriber_scope(watch_state_keys(poll->state)))) {
+    runner->call.stale.index = 0; /* A watch tells no age */
+    if (native_call_failed(runner, false)) {
         return;
     }
-    if (status != 0) {
-        value_answer_error(poll->req, poll->loop, status);
-    } else if (watch_state_has_more(poll->state)) {
-        respond_error(poll->req, poll->loop, 413, "too_large",
+    if (page->more) {
+        kv_call_answered(&runner->call);
+        respond_error(request_take(runner->request), runner->loop, 413, "too_large",
                       "there are more than 10000 keys or 4 MiB: ask for a stream, with Accept: "
                       "text/event-stream",
                       OUTCOME_NONE);
-    } else {
-        poll_answer(poll->req, poll->loop, page);
+        return;
     }
+    snprintf(head, sizeof(head), "{\"revision\":%" PRIu64 ",\"events\":[", page->revision);
+    native_call_answer(runner, h2o_iovec_init(head, strlen(head)), blob_retain(page->blob),
+                       h2o_iovec_init(H2O_STRLIT("]}\n")));
 }
 
 static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys)
 {
-    struct poll_state *poll = h2o_mem_alloc_pool(&req->pool, sizeof(*poll));
+    struct runner *runner = native_call_new(
+        req, loop, &(struct uri_query){.level = URI_LEVEL_STALE}, sizeof(*runner), state_read);
+    struct range_keys copy = *keys;
 
-    *poll = (struct poll_state){.req = req, .loop = loop};
-    poll->state = watch_state_new(req, loop, keys, state_read, poll);
-    watch_state_next(poll->state, STATE_KEYS_MAX, STATE_BYTES_MAX);
+    if (runner == NULL) {
+        return;
+    }
+    copy.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
+    copy.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
+    struct kv_range range = watch_state_range(&copy);
+    range.limit = STATE_KEYS_MAX;
+    kv_range(&runner->call, &range,
+             &(struct kv_list){.encode = watch_text_listed,
+                               .bytes_enough = STATE_BYTES_MAX,
+                               .bytes_max = SIZE_MAX});
+    runner_run(runner);
 }
 
 /* ---- The endpoint ---- */

@@ -1,5 +1,9 @@
-/* See watch_state.h. Runs on the loop's thread. The engine reads the pages, and answers later. */
+/* See watch_state.h. Runs on the loop's thread. Each page is a call of its own, with its own timeout. */
 #include "api/native/watch_state.h"
+
+#include "front/caller.h"
+#include "front/runner.h"
+#include "front/subscriber.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,23 +17,35 @@ struct part {
 };
 
 struct watch_state {
-    struct tiers_range range;
+    struct runner runner; /* First. Open if it has a request */
     struct loop *loop;
-    bool reading;
+    const struct caller *caller;
     struct range_keys keys;
     struct part *parts; /* The last one first */
     watch_state_done done;
     void *owner;
+    bool more;
+    size_t from_len; /* Where the next page begins */
+    char from[TIERS_KEY_BYTES_MAX];
     unsigned char bytes[]; /* Of the keys */
 };
+
+static void call_end(struct watch_state *state)
+{
+    struct request *request = state->runner.request;
+
+    if (request != NULL) {
+        runner_close(&state->runner);
+        request_leave(request);
+        memset(&state->runner, 0, sizeof(state->runner));
+    }
+}
 
 static void state_disposed(void *pointer)
 {
     struct watch_state *state = pointer;
 
-    if (state->reading) {
-        tiers_reader_range_cancel(state->loop->reader, &state->range);
-    }
+    call_end(state);
     for (struct part *part = state->parts, *before; part != NULL; part = before) {
         before = part->before;
         free(part);
@@ -37,71 +53,66 @@ static void state_disposed(void *pointer)
 }
 
 /* Notes the page, and where the next one begins. */
-static bool part_add(struct watch_state *state)
+static bool part_add(struct watch_state *state, const struct kv_page *page)
 {
-    struct tiers_range *range = &state->range;
-    struct part *part = malloc(sizeof(*part) + range->from_len);
+    struct part *part = malloc(sizeof(*part) + state->from_len);
 
     if (part == NULL) {
         return false;
     }
     *part = (struct part){
-        .before = state->parts, .revision = range->position.revision, .from_len = range->from_len};
-    memcpy(part->from, range->from, range->from_len);
+        .before = state->parts, .revision = page->revision, .from_len = state->from_len};
+    memcpy(part->from, state->from, state->from_len);
     state->parts = part;
+    state->more = page->more;
+    state->from_len = page->next.n;
+    memcpy(state->from, page->next.at, page->next.n);
     return true;
 }
 
-static void page_give(struct watch_state *state)
+/* The owner may free the state. So the rows leave the call first. */
+static void page_give(struct runner *runner)
 {
-    const struct tiers_range *range = &state->range;
-    struct watch_event *events = calloc(range->n + 1, sizeof(*events));
-    struct watch_page page = {
-        .events = events, .n = range->n, .revision = range->position.revision};
+    struct watch_state *state = (struct watch_state *)runner;
+    const struct kv_call *call = &runner->call;
+    const int failure = call->error == KV_TIERS ? call->cause : TIERS_BUSY;
+    struct arena arena = {0};
+    struct watch_event *events = arena_take(&arena, call->page.n * sizeof(*events));
+    struct watch_page page = {.events = events, .n = call->page.n, .revision = call->page.revision};
+    bool is_read = call->error == KV_OK && events != NULL && part_add(state, &call->page);
 
-    if (events == NULL) {
-        state->done(state->owner, TIERS_NO_MEMORY, NULL);
-        return;
+    for (size_t i = 0; is_read && i < page.n; i++) {
+        struct kv_row *row = arena_copy(&arena, &call->page.rows.rows[i], sizeof(*row));
+        is_read = row != NULL && row_keep(&arena, row);
+        if (is_read) {
+            events[i] = (struct watch_event){.key = row->key.at,
+                                             .value = row->value.at,
+                                             .key_len = row->key.n,
+                                             .value_len = row->value.n,
+                                             .revision = row->mod_revision,
+                                             .created = row->create_revision,
+                                             .version = row->version,
+                                             .flags = row->flags,
+                                             .expires_ms = row->expires_ms,
+                                             .claims = &row->claims};
+        }
     }
-    for (size_t i = 0; i < range->n; i++) {
-        const struct tiers_row *row = &range->rows[i];
-        events[i] = (struct watch_event){.key = row->key,
-                                         .key_len = row->key_len,
-                                         .value = row->value_len > 0 ? row->value : "",
-                                         .value_len = row->value_len,
-                                         .revision = row->meta.mod_revision,
-                                         .created = row->meta.create_revision,
-                                         .version = row->meta.version,
-                                         .flags = row->meta.flags,
-                                         .expires_ms = row->meta.expires_ms,
-                                         .claims = &row->claims};
-    }
-    state->done(state->owner, 0, &page);
+    request_take(runner->request);
+    call_end(state);
+    state->done(state->owner, is_read ? 0 : failure, is_read ? &page : NULL);
     if (page.made != NULL) {
         page.made_free(page.made);
     }
-    free(events);
+    arena_clear(&arena);
 }
 
-static void range_read(struct tiers_range *range, int status)
+static void refused(struct request *request, int status)
 {
-    struct watch_state *state = range->owner;
+    struct watch_state *state = request->own;
 
-    state->reading = false;
-    if (status == 0 && !part_add(state)) {
-        status = TIERS_NO_MEMORY;
-    }
-    if (status != 0) {
-        state->done(state->owner, status, NULL);
-        return;
-    }
-    if (range->more) {
-        const struct tiers_row *last = &range->rows[range->n - 1];
-        unsigned char *next = state->bytes + state->keys.from_len + state->keys.to_len;
-        range->from_len = range_key_end(last->key, last->key_len, TIERS_KEY_BYTES_MAX, next);
-        range->from = next;
-    }
-    page_give(state);
+    (void)status;
+    call_end(state);
+    state->done(state->owner, TIERS_BUSY, NULL);
 }
 
 struct watch_state *watch_state_new(h2o_req_t *req, struct loop *loop,
@@ -109,44 +120,62 @@ struct watch_state *watch_state_new(h2o_req_t *req, struct loop *loop,
                                     void *owner)
 {
     struct watch_state *state = h2o_mem_alloc_shared(
-        &req->pool, sizeof(*state) + keys->from_len + keys->to_len + TIERS_KEY_BYTES_MAX + 1,
-        state_disposed);
+        &req->pool, sizeof(*state) + keys->from_len + keys->to_len, state_disposed);
     unsigned char *to = state->bytes + keys->from_len;
 
-    memcpy(state->bytes, keys->from, keys->from_len);
-    memcpy(to, keys->to, keys->to_len);
-    *state = (struct watch_state){.range = {.space = TIERS_SPACE_USER,
-                                            .from = state->bytes,
-                                            .from_len = keys->from_len,
-                                            .to = to,
-                                            .to_len = keys->to_len,
-                                            .values = true,
-                                            .done = range_read,
-                                            .owner = state},
-                                  .loop = loop,
-                                  .keys = {.from = state->bytes,
-                                           .from_len = keys->from_len,
-                                           .to = to,
-                                           .to_len = keys->to_len},
+    *state = (struct watch_state){.loop = loop,
+                                  .caller = caller_of(req),
+                                  .keys = {state->bytes, to, keys->from_len, keys->to_len},
                                   .done = done,
-                                  .owner = owner};
+                                  .owner = owner,
+                                  .from_len = keys->from_len};
+    memcpy(state->bytes, keys->from, keys->from_len);
+    memcpy(state->from, keys->from, keys->from_len);
+    memcpy(to, keys->to, keys->to_len);
     return state;
+}
+
+struct kv_range watch_state_range(const struct range_keys *keys)
+{
+    const struct kv_bytes from = {(const char *)keys->from, keys->from_len};
+
+    if (subscriber_scope(keys).shape == SCOPE_ONE) {
+        return (struct kv_range){.key = from};
+    }
+    return keys->from_len == 0
+               ? (struct kv_range){.is_prefix = true}
+               : (struct kv_range){.key = from,
+                                   .range_end =
+                                       keys->to_len > 0
+                                           ? (struct kv_bytes){(const char *)keys->to, keys->to_len}
+                                           : (struct kv_bytes){"", 1}};
 }
 
 void watch_state_next(struct watch_state *state, size_t keys_max, size_t bytes_max)
 {
-    state->range.keys_max = keys_max;
-    state->range.bytes_max = bytes_max;
-    int status = tiers_reader_range(state->loop->reader, &state->range);
-    state->reading = status == 0;
-    if (status != 0) {
-        state->done(state->owner, status, NULL);
+    int status;
+    struct request *request = request_new_call(state->loop, refused, &status);
+    struct kv_range range = watch_state_range(&state->keys);
+
+    if (request == NULL) {
+        state->done(state->owner, TIERS_BUSY, NULL);
+        return;
     }
+    request->caller = state->caller;
+    request->own = state;
+    runner_open(&state->runner, request, page_give);
+    state->runner.call.freshness.level = KV_STALE;
+    range.limit = (int64_t)keys_max;
+    kv_range(&state->runner.call, &range,
+             &(struct kv_list){.from = {state->from, state->from_len},
+                               .bytes_enough = bytes_max,
+                               .bytes_max = SIZE_MAX});
+    runner_run(&state->runner);
 }
 
 bool watch_state_has_more(const struct watch_state *state)
 {
-    return state->range.more;
+    return state->more;
 }
 
 const struct range_keys *watch_state_keys(const struct watch_state *state)

@@ -7,12 +7,16 @@
 #define TIERKV_API_NATIVE_WATCH_STATE_H
 
 #include "front/loop.h"
+#include "kv/request.h"
 #include "watch/hub.h"
 
 struct watch_state;
 
 /* Gets a page, or a TIERS_ code and NULL. */
 typedef void (*watch_state_done)(void *owner, int status, struct watch_page *page);
+
+/* These keys, for kv_range(). It points to their bounds. */
+struct kv_range watch_state_range(const struct range_keys *keys);
 
 /* Lives in the request's pool. The keys are copied. */
 struct watch_state *watch_state_new(h2o_req_t *req, struct loop *loop,

@@ -8,18 +8,24 @@
 
 static void event_row_write(struct text *text, const struct watch_event *event)
 {
-    const struct row row = {.key = event->key,
-                            .key_len = event->key_len,
-                            .value = event->deleted ? NULL : event->value,
-                            .value_len = event->value_len,
-                            .revision = event->revision,
-                            .created = event->created,
-                            .version = event->version,
-                            .flags = event->flags,
-                            .expires_ms = event->expires_ms,
-                            .claims = event->claims};
+    const struct kv_row row = {.key = {event->key, event->key_len},
+                               .value = {event->value, event->value_len},
+                               .create_revision = event->created,
+                               .mod_revision = event->revision,
+                               .version = event->version,
+                               .flags = event->flags,
+                               .expires_ms = event->expires_ms,
+                               .claims = event->claims != NULL ? *event->claims
+                                                               : (struct tiers_claims){0}};
 
-    row_write(text, &row);
+    row_write(text, &row, !event->deleted);
+}
+
+void watch_text_listed(struct text *text, const struct kv_row *row, bool is_first)
+{
+    text_add_string(text, is_first ? "{\"type\":\"put\"," : ",{\"type\":\"put\",");
+    row_write(text, row, true);
+    text_add_string(text, "}");
 }
 
 static void poll_write(struct text *text, const struct watch_page *page)

@@ -4,6 +4,7 @@
 #define TIERKV_API_NATIVE_WATCH_TEXT_H
 
 #include "front/page_text.h"
+#include "kv/rows.h"
 
 enum watch_form {
     WATCH_POLL,
@@ -12,6 +13,9 @@ enum watch_form {
     WATCH_STATE, /* The same, but the last event has the page's revision as id */
     WATCH_FORMS
 };
+
+/* For kv_list.encode: a key that is there, as an event of a poll. */
+void watch_text_listed(struct text *text, const struct kv_row *row, bool is_first);
 
 /* With a reference for the caller. NULL: out of memory. */
 struct page_text *watch_text_of(struct budget *budget, struct watch_page *page,

@@ -66,17 +66,15 @@ void form_step(struct form *form, enum naming_verb verb, const struct naming_ite
     h2o_vector_reserve(form->pool, &form->steps, form->steps.size + 1);
     const bool needs_room = verb == NAMING_SET || verb == NAMING_ADD || verb == NAMING_DEFINE;
     form->steps.entries[form->steps.size++] =
-        (struct command_op){.type = needs_room ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
-                            .key = bytes,
-                            .key_len = 1,
-                            .value = bytes + 1,
-                            .value_len = n};
+        (struct kv_change){.type = needs_room ? KV_CHANGE_PUT : KV_CHANGE_DELETE,
+                           .key = {(char *)bytes, 1},
+                           .value = {(char *)bytes + 1, n}};
 }
 
 enum naming_verb form_step_verb(const struct form *form, size_t step)
 {
     assert(step < form->steps.size);
-    return *(const unsigned char *)form->steps.entries[step].key;
+    return *(const unsigned char *)form->steps.entries[step].key.at;
 }
 
 struct naming_item form_step_item(const struct form *form, size_t step)
@@ -84,8 +82,8 @@ struct naming_item form_step_item(const struct form *form, size_t step)
     struct naming_item item = {
         .node = "", .id = "", .name = "", .address = "", .service = "", .output = ""};
     assert(step < form->steps.size);
-    const struct command_op *op = &form->steps.entries[step];
-    (void)naming_item_decode(op->value, op->value_len, &item);
+    const struct kv_change *op = &form->steps.entries[step];
+    (void)naming_item_decode(op->value.at, op->value.n, &item);
     return item;
 }
 

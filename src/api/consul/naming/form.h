@@ -7,6 +7,7 @@
 #define TIERKV_API_CONSUL_NAMING_FORM_H
 
 #include "front/loop.h"
+#include "kv/write.h"
 #include "naming/catalog_txn.h"
 
 #include <jansson.h>
@@ -17,8 +18,8 @@ struct form {
     h2o_mem_pool_t *pool; /* Set by the caller. The rest begins as zeros */
     int status;           /* Of HTTP; 0: no error */
     char error[512];
-    H2O_VECTOR(struct command_op) steps; /* Of COMMAND_NAMING */
-    json_t **root;                       /* Of the parsed body, in the pool */
+    H2O_VECTOR(struct kv_change) steps; /* For kv_catalog_operation() */
+    json_t **root;                      /* Of the parsed body, in the pool */
 };
 
 void form_fail(struct form *form, int status, const char *format, ...)

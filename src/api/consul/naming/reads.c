@@ -10,6 +10,7 @@
 #include "http/buffers.h"
 #include "http/parameters.h"
 #include "http/respond.h"
+#include "kv/view.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -46,10 +47,10 @@ static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret
 static uint64_t sight_of(const struct reading *reading)
 {
     const struct services_reader *reader = &reading->asked.reader;
-    const struct sight sight = {reader->grants, reader->identity, SERVICES_ALL};
-    return reading->asked.query.filter == NULL               ? 0
-           : naming_is_of_one_service(&reading->asked.query) ? 1
-                                                             : sight_fingerprint(&sight) | 1;
+    return reading->asked.query.filter == NULL ? 0
+           : naming_is_of_one_service(&reading->asked.query)
+               ? 1
+               : view_fingerprint(reader->grants, reader->identity, SERVICES_ALL) | 1;
 }
 
 /* ---- Answers ---- */
@@ -287,7 +288,7 @@ void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
 {
     struct reading *reading = h2o_mem_alloc_pool(&req->pool, sizeof(*reading));
     *reading = (struct reading){
-        .poll = {.read = catalog_read, .reads_first = true},
+        .poll = {.read = catalog_read},
         .form.pool = &req->pool,
         .asked = {.registry = loop->server->options.naming, .query = query, .shape = shape},
         .loop = loop,

@@ -92,9 +92,7 @@ static void verdict_read(struct request *request)
 void naming_verdict(h2o_req_t *req, struct loop *loop, const char *service, bool is_id)
 {
     struct judgement *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
-    *verdict = (struct judgement){.poll = {.read = verdict_read, .reads_first = true},
-                                  .service = service,
-                                  .is_id = is_id,
-                                  .status = 404};
+    *verdict = (struct judgement){
+        .poll = {.read = verdict_read}, .service = service, .is_id = is_id, .status = 404};
     poll_begin(req, loop, &verdict->poll);
 }

@@ -157,7 +157,7 @@ static void steps_submit(struct request *request)
         return;
     }
     struct replica_operation *operation =
-        replica_command_new(COMMAND_NAMING, form->steps.entries, form->steps.size);
+        kv_catalog_operation(form->steps.entries, form->steps.size);
     request_submit(request, forwarded(operation), steps_applied);
 }
 

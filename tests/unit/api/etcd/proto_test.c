@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct etcd_bytes bytes_of(const struct text *text)
+static struct kv_bytes bytes_of(const struct text *text)
 {
     assert_false(text->failed);
-    return (struct etcd_bytes){text->bytes, text->n};
+    return (struct kv_bytes){text->bytes, text->n};
 }
 
 static void numbers_of_all_sizes_come_back(void **state)
@@ -20,7 +20,7 @@ static void numbers_of_all_sizes_come_back(void **state)
         struct proto_field field;
         proto_put_number(&text, 5000, number);
         assert_int_equal(text.n, proto_number_size(5000, number));
-        struct etcd_bytes message = bytes_of(&text);
+        struct kv_bytes message = bytes_of(&text);
         assert_int_equal(proto_next(&message, &field), number != 0);
         if (number != 0) {
             assert_int_equal(field.tag, PROTO_NUMBER(5000));
@@ -35,7 +35,7 @@ static void the_last_of_a_repeated_field_counts(void **state)
 {
     struct proto_reader reader = {0};
     struct text text = {0};
-    struct etcd_put put;
+    struct kv_put put;
     proto_put_string(&text, 1, "a");
     proto_put_number(&text, 3, 7);
     proto_put_string(&text, 99, "later"); /* Of a later version */
@@ -51,10 +51,10 @@ static void the_last_of_a_repeated_field_counts(void **state)
 
 static int code_of_txn(const char *bytes, size_t n)
 {
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct arena arena = {0};
     struct proto_reader reader = {.arena = &arena};
-    struct etcd_txn txn;
-    proto_read_txn(&reader, (struct etcd_bytes){bytes, n}, &txn);
+    struct kv_branch txn;
+    proto_read_txn(&reader, (struct kv_bytes){bytes, n}, &txn);
     arena_clear(&arena);
     return reader.code;
 }
@@ -78,7 +78,7 @@ static void a_known_field_of_another_type_is_refused(void **state)
 
     struct proto_reader reader = {0};
     int64_t id;
-    proto_read_numbers(&reader, (struct etcd_bytes){"\x0a\x01\x07", 3}, &id, 1);
+    proto_read_numbers(&reader, (struct kv_bytes){"\x0a\x01\x07", 3}, &id, 1);
     assert_int_equal(reader.code, 13);
 }
 
@@ -89,8 +89,8 @@ static void a_message_that_is_cut_off_is_refused(void **state)
     proto_put_string(&text, 2, "value");
     for (size_t n = 0; n <= text.n; n++) {
         struct proto_reader reader = {0};
-        struct etcd_put put;
-        proto_read_put(&reader, (struct etcd_bytes){text.bytes, n}, &put);
+        struct kv_put put;
+        proto_read_put(&reader, (struct kv_bytes){text.bytes, n}, &put);
         assert_int_equal(reader.code, n == 0 || n == 5 || n == text.n ? 0 : 13);
     }
     free(text.bytes);
@@ -98,14 +98,14 @@ static void a_message_that_is_cut_off_is_refused(void **state)
 
 static void a_value_for_another_target_is_none(void **state)
 {
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct arena arena = {0};
     struct proto_reader reader = {.arena = &arena};
     struct text text = {0};
-    struct etcd_txn txn;
+    struct kv_branch txn;
     for (unsigned field = 4; field <= 8; field += 2) {
         size_t compare = proto_begin(&text, 1);
         proto_put_number(&text, field, 12); /* Before the target */
-        proto_put_number(&text, 2, ETCD_COMPARE_MOD);
+        proto_put_number(&text, 2, KV_COMPARE_MOD);
         proto_end(&text, compare);
     }
     proto_read_txn(&reader, bytes_of(&text), &txn);
@@ -120,10 +120,10 @@ static void a_value_for_another_target_is_none(void **state)
 
 static void a_transaction_cannot_claim_much_memory(void **state)
 {
-    struct arena arena = {.bytes_max = SIZE_MAX};
+    struct arena arena = {0};
     struct proto_reader reader = {.arena = &arena};
     struct text text = {0};
-    struct etcd_txn txn;
+    struct kv_branch txn;
     for (size_t i = 0; i < 5000; i++) {
         proto_end(&text, proto_begin(&text, 2));
     }
@@ -133,30 +133,27 @@ static void a_transaction_cannot_claim_much_memory(void **state)
     free(text.bytes);
 }
 
-static void keys_are_written_in_parts(void **state)
+static void each_key_of_a_range_is_a_message_of_its_own(void **state)
 {
     char value[300];
-    struct etcd_kv rows[10];
-    struct etcd_kvs kvs = {.kvs = rows, .n = 10};
+    struct kv_row rows[10];
+    struct kv_rows kvs = {.rows = rows, .n = 10};
     struct text text = {0};
     struct proto_field field;
-    size_t next = 0, parts = 1, n = 0;
+    size_t n = 0;
     memset(value, 'v', sizeof(value));
     for (size_t i = 0; i < kvs.n; i++) {
-        rows[i] = (struct etcd_kv){.key = {"key", 3},
-                                   .value = {value, 30 * i},
-                                   .create_revision = 1,
-                                   .mod_revision = i + 1,
-                                   .version = i,
-                                   .lease = i << 60};
+        rows[i] = (struct kv_row){.key = {"key", 3},
+                                  .value = {value, 30 * i},
+                                  .create_revision = 1,
+                                  .mod_revision = i + 1,
+                                  .version = i,
+                                  .claims.lease = i << 60};
+        proto_write_listed(&text, &rows[i], i == 0);
     }
-    while (!proto_write_kvs(&text, &kvs, &next, 500)) {
-        parts++;
-    }
-    assert_in_range(parts, 3, 5);
-    struct etcd_bytes message = bytes_of(&text);
+    struct kv_bytes message = bytes_of(&text);
     while (proto_next(&message, &field)) {
-        struct etcd_bytes kv = field.bytes;
+        struct kv_bytes kv = field.bytes;
         assert_int_equal(field.tag, PROTO_BYTES(2));
         while (proto_next(&kv, &field)) {
             assert_true(field.tag != PROTO_BYTES(5) || field.bytes.n == 30 * n);
@@ -179,7 +176,7 @@ int main(void)
         cmocka_unit_test(a_message_that_is_cut_off_is_refused),
         cmocka_unit_test(a_value_for_another_target_is_none),
         cmocka_unit_test(a_transaction_cannot_claim_much_memory),
-        cmocka_unit_test(keys_are_written_in_parts),
+        cmocka_unit_test(each_key_of_a_range_is_a_message_of_its_own),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

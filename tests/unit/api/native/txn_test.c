@@ -187,15 +187,15 @@ static void a_transaction_sees_4096_keys(void **state)
         FILE *stream = open_memstream(&body, &n);
         fputs("{\"if\":[", stream);
         for (int i = 0; i < 4096; i++) {
-            fprintf(stream, "%s{\"key\":\"%d\",\"value\":\"1\"}", i > 0 ? "," : "", i);
+            fprintf(stream, "%s{\"key\":\"%d\",\"value\":\"1\",\"not\":true}", i > 0 ? "," : "", i);
         }
-        fputs("],\"else\":[", stream);
-        for (int i = 0; i < 4096; i++) {
-            fprintf(stream, "%s{\"get\":\"%d\"}", i > 0 ? "," : "", i + more);
+        fputs("],\"then\":[", stream);
+        for (int i = 1; i < 4096; i++) {
+            fprintf(stream, "{\"get\":\"%d\"},", i + more);
         }
-        fputs("]}", stream);
+        fputs("{\"put\":\"a\",\"value\":\"\"}]}", stream);
         fclose(stream);
-        txn(f, body, more ? 413 : 200, more ? "4096 different keys" : "\"succeeded\":false");
+        txn(f, body, more ? 413 : 200, more ? "4096 different keys" : "\"succeeded\":true");
         free(body);
     }
 }

@@ -1,0 +1,93 @@
+/* See call.h. */
+#include "api/consul/call.h"
+
+#include "api/consul/answer.h"
+#include "base/clock.h"
+#include "http/call_error.h"
+#include "http/respond.h"
+
+#include <string.h>
+
+void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read *options,
+                      size_t bytes, runner_done *done)
+{
+    static const enum kv_level levels[] = {[URI_LEVEL_DEFAULT] = KV_LEADER,
+                                           [URI_LEVEL_CONSISTENT] = KV_CONFIRMED,
+                                           [URI_LEVEL_STALE] = KV_STALE};
+    static const struct query_read usual;
+    struct request *request = request_new(req, loop);
+
+    if (request == NULL) {
+        return NULL;
+    }
+    struct runner *runner = runner_new(request, bytes, done);
+    options = options != NULL ? options : &usual;
+    runner->call.freshness = (struct kv_freshness){
+        .level = levels[options->level],
+        .is_bounded = true, /* The node must have caught up once */
+        .age_ms_max = options->stale_ms_max != 0 ? options->stale_ms_max : UINT64_MAX,
+        .hurries = true};
+    return runner;
+}
+
+void consul_call_run(struct runner *runner, const struct query_read *options)
+{
+    if (options->index != 0) {
+        kv_wait(&runner->call, &(struct kv_wait){.after = options->index,
+                                                 .until_ms = clock_now_ms() + options->wait_ms,
+                                                 .doubts_future = true,
+                                                 .reads_at_end = true});
+    }
+    runner_run(runner);
+}
+
+bool consul_call_failed(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+    struct request *request = runner->request;
+
+    if (call->error == KV_OK) {
+        return false;
+    }
+    kv_call_answered(call);
+    if (call->error == KV_TIERS) {
+        answer_tiers_error(request_take(request), runner->loop, call->cause);
+    } else if (call->error == KV_REPLICA) {
+        answer_replica_error(request, call->cause);
+    } else if (call->error == KV_ANSWER_TOO_LARGE) {
+        answer_too_large(request_take(request), runner->loop);
+    } else if (call->error == KV_FUTURE_REVISION) {
+        answer_text(request_take(request), runner->loop, 500,
+                    "This node has not reached the index");
+    } else {
+        respond_call_error(runner, true);
+    }
+    return true;
+}
+
+void consul_call_answer(struct runner *runner, const char *before, struct blob *blob,
+                        const char *after)
+{
+    struct loop *loop = runner->loop;
+    h2o_req_t *req = request_take(runner->request);
+
+    kv_call_answered(&runner->call);
+    if (blob == NULL) {
+        answer_text(req, loop, 500, "out of memory");
+    } else if (blob->bytes <= PRETTY_BYTES_MAX && query_has(req, "pretty")) {
+        struct text json = {0};
+        text_add_string(&json, before);
+        for (size_t i = 0; i < blob->n_parts; i++) {
+            text_add(&json, blob->parts[i].bytes, blob->parts[i].n);
+        }
+        text_add_string(&json, after);
+        answer_json(req, loop, &json);
+    } else {
+        respond_begin(req, loop, 200);
+        h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
+                       H2O_STRLIT("application/json"));
+        respond_blob(req, loop, h2o_iovec_init(before, strlen(before)), blob,
+                     h2o_iovec_init(after, strlen(after)), false);
+    }
+    blob_release(blob);
+}

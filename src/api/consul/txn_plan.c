@@ -1,0 +1,454 @@
+/* See txn_plan.h.
+ *
+ * A transaction fails as a whole if one operation does, and then writes nothing. Otherwise the command guards
+ * what the operations depend on. Under contention that is as little as can be: a key that is only set, deleted
+ * or shown needs no guard, and is then written even if that seems to change nothing. */
+#include "api/consul/txn_plan.h"
+
+#include "api/consul/call.h"
+#include "api/consul/entry.h"
+
+#include <stdlib.h>
+
+#define NO_SESSION "invalid session for key \"%.*s\""
+/* Without a history, the results of keys that are only written are exact for so many attempts. */
+#define ATTEMPTS_GUARDED 2
+
+/* What a decision takes from a key. Later ones include earlier ones. */
+enum txn_need { NEEDS_NOTHING, NEEDS_RESULT, NEEDS_EXISTENCE, NEEDS_REVISION };
+
+struct txn_key {
+    struct kv_span span;
+    enum txn_need need;
+    bool
+        is_hidden; /* The caller may not read it: it has no results, and no write of it is left out */
+    struct kv_read *read; /* NULL: it is not read */
+    struct kv_row now;    /* After the operations so far */
+};
+
+static const struct {
+    unsigned rights; /* All of them. A tree that is read leaves out what the caller may not see */
+    enum txn_need need;
+} verbs[] = {
+    [TXN_SET] = {RIGHT_WRITE, NEEDS_NOTHING},
+    [TXN_CAS] = {RIGHT_READ | RIGHT_WRITE, NEEDS_REVISION},
+    [TXN_LOCK] = {RIGHT_LOCK, NEEDS_REVISION},
+    [TXN_UNLOCK] = {RIGHT_LOCK, NEEDS_REVISION},
+    [TXN_GET] = {RIGHT_READ, NEEDS_EXISTENCE},
+    [TXN_GET_OR_EMPTY] = {RIGHT_READ, NEEDS_RESULT},
+    [TXN_GET_TREE] = {0, NEEDS_RESULT},
+    [TXN_CHECK_INDEX] = {RIGHT_READ, NEEDS_REVISION},
+    [TXN_CHECK_SESSION] = {RIGHT_READ, NEEDS_REVISION},
+    [TXN_CHECK_NOT_EXISTS] = {RIGHT_READ, NEEDS_EXISTENCE},
+    [TXN_DELETE] = {RIGHT_WRITE, NEEDS_NOTHING},
+    [TXN_DELETE_CAS] = {RIGHT_READ | RIGHT_WRITE, NEEDS_REVISION},
+    [TXN_DELETE_TREE] = {RIGHT_WRITE, NEEDS_NOTHING},
+};
+
+static enum kv_error permit(struct kv_call *call)
+{
+    struct txn_state *state = call->context;
+
+    for (size_t i = 0; i < state->body.n; i++) {
+        const struct txn_op *op = &state->body.ops[i];
+        for (unsigned right = RIGHT_READ; right <= RIGHT_LOCK; right <<= 1) {
+            if ((verbs[op->verb].rights & right) != 0 && !kv_permit_span(call, right, &op->span)) {
+                return call->error;
+            }
+        }
+    }
+    for (size_t i = 0; i < state->n_keys; i++) {
+        state->keys[i].is_hidden |= !kv_has(call, RIGHT_READ, span_scope(&state->keys[i].span));
+    }
+    return KV_OK;
+}
+
+/* ---- One operation after the other ---- */
+
+static bool exists(const struct kv_row *row)
+{
+    return row->mod_revision != 0;
+}
+
+/* Why the operation fails, as in Consul; a format for the key. NULL: it does not. */
+static const char *obstacle(const struct txn_op *op, const struct kv_row *now)
+{
+    switch (op->verb) {
+    case TXN_CAS:
+        return now->mod_revision != op->index ? "failed to set key \"%.*s\", index is stale" : NULL;
+    case TXN_LOCK:
+        return op->lease == 0 ? NO_SESSION
+               : now->claims.holder != 0 && now->claims.holder != op->lease
+                   ? "failed to lock key \"%.*s\", lock is already held"
+                   : NULL;
+    case TXN_UNLOCK:
+        return op->lease == 0 || now->claims.holder != op->lease
+                   ? "failed to unlock key \"%.*s\", lock isn't held, or is held by another session"
+                   : NULL;
+    case TXN_GET:
+        return exists(now) ? NULL : "key \"%.*s\" doesn't exist";
+    case TXN_CHECK_INDEX:
+        return !exists(now) ? "failed to check index, key \"%.*s\" doesn't exist"
+               : now->mod_revision != op->index ? "failed index check for key \"%.*s\""
+                                                : NULL;
+    case TXN_CHECK_SESSION:
+        return !exists(now) ? "failed to check session, key \"%.*s\" doesn't exist"
+               : now->claims.holder != op->lease || (op->has_session && op->lease == 0)
+                   ? "failed session check for key \"%.*s\""
+                   : NULL;
+    case TXN_CHECK_NOT_EXISTS:
+        return exists(now) ? "key \"%.*s\" exists" : NULL;
+    case TXN_DELETE_CAS:
+        return exists(now) && now->mod_revision != op->index
+                   ? "failed to delete key \"%.*s\", index is stale"
+                   : NULL;
+    default:
+        return NULL;
+    }
+}
+
+/* Whether the command goes without a guard of the key's revision. */
+static bool is_loose(const struct kv_call *call, const struct txn_key *key)
+{
+    return key->need == NEEDS_NOTHING
+               ? key->is_hidden || call->txn.is_contended || call->txn.refusals >= ATTEMPTS_GUARDED
+               : key->need < NEEDS_REVISION && call->txn.is_contended;
+}
+
+/* A write that changes nothing is left out. */
+static bool writes(const struct kv_call *call, const struct txn_op *op, const struct txn_key *key)
+{
+    const struct kv_row *now = &key->now;
+
+    if (op->verb == TXN_DELETE || op->verb == TXN_DELETE_CAS) {
+        return exists(now) || key->is_hidden || is_loose(call, key);
+    }
+    return txn_verb_writes(op->verb) &&
+           (op->verb == TXN_LOCK || op->verb == TXN_UNLOCK || key->is_hidden ||
+            is_loose(call, key) || !exists(now) || now->flags != op->flags ||
+            key_compare(now->value.at, now->value.n, op->value, op->value_len) != 0);
+}
+
+static void row_change(const struct txn_op *op, struct kv_row *now, uint64_t revision)
+{
+    if (op->verb == TXN_DELETE || op->verb == TXN_DELETE_CAS || op->verb == TXN_DELETE_TREE) {
+        *now = (struct kv_row){.key = now->key};
+        return;
+    }
+    now->create_revision = exists(now) ? now->create_revision : revision;
+    now->mod_revision = revision;
+    now->value = (struct kv_bytes){op->value, op->value_len};
+    now->flags = op->flags;
+    if (op->verb == TXN_LOCK) {
+        now->claims.lock_index += now->claims.holder != op->lease;
+        now->claims.holder = op->lease;
+    } else if (op->verb == TXN_UNLOCK) {
+        now->claims.holder = 0;
+    }
+}
+
+static enum kv_error result_add(struct kv_call *call, struct kv_row row, bool with_value)
+{
+    struct txn_state *state = call->context;
+
+    row.value.n = with_value ? row.value.n : 0;
+    return !kv_txn_show(call, &row)                         ? KV_ANSWER_TOO_LARGE
+           : kv_rows_add(&call->work, &state->results, row) ? KV_OK
+                                                            : KV_NO_ROOM;
+}
+
+/* Marks the rows of a tree that earlier operations have deleted as trees. NULL: there is no room. */
+static bool *tree_prune(struct kv_call *call, const struct txn_op *op)
+{
+    const struct txn_state *state = call->context;
+    const struct kv_rows *tree = &op->tree->rows;
+    bool *is_deleted = arena_take_zeros(&call->work, tree->n, sizeof(*is_deleted));
+
+    for (const struct txn_op *earlier = state->body.ops; is_deleted != NULL && earlier < op;
+         earlier++) {
+        if (earlier->verb == TXN_DELETE_TREE) {
+            const struct kv_span *span = &earlier->span;
+            const size_t from = kv_rows_before(tree->rows, tree->n, span->from);
+            const size_t to =
+                span->to.n > 0 ? kv_rows_before(tree->rows, tree->n, span->to) : tree->n;
+            memset(is_deleted + from, true, to - from);
+        }
+    }
+    return is_deleted;
+}
+
+/* Merges the rows that were read with the keys that the transaction names, which it may have changed. */
+static enum kv_error tree_show(struct kv_call *call, const struct txn_op *op)
+{
+    const struct txn_state *state = call->context;
+    const struct kv_rows *tree = &op->tree->rows;
+    const bool *is_deleted = tree_prune(call, op);
+    enum kv_error error = is_deleted != NULL ? KV_OK : KV_NO_ROOM;
+
+    for (size_t r = 0, k = 0; error == KV_OK && (r < tree->n || k < state->n_keys);) {
+        const int order = r == tree->n ? 1
+                          : k == state->n_keys
+                              ? -1
+                              : bytes_compare(tree->rows[r].key, state->keys[k].span.from);
+        const struct kv_row *row = order < 0 ? &tree->rows[r] : &state->keys[k].now;
+        if (exists(row) && span_contains(&op->span, row->key) &&
+            (order < 0 ? !is_deleted[r] : !state->keys[k].is_hidden)) {
+            error = result_add(call, *row, true);
+        }
+        r += order <= 0;
+        k += order >= 0;
+    }
+    return error;
+}
+
+static enum kv_error key_run(struct kv_call *call, struct txn_op *op, uint64_t revision)
+{
+    struct txn_state *state = call->context;
+    struct txn_key *key = &state->keys[op->at];
+
+    if (!state->is_answering) {
+        const char *failure = state->failures[op - state->body.ops] = obstacle(op, &key->now);
+        state->has_failed |= failure != NULL;
+        op->writes = failure == NULL && writes(call, op, key);
+    }
+    if (op->writes) {
+        row_change(op, &key->now, revision);
+    }
+    return state->is_answering && op->verb != TXN_DELETE && op->verb != TXN_DELETE_CAS &&
+                   op->verb != TXN_CHECK_NOT_EXISTS && !key->is_hidden
+               ? result_add(call, key->now, op->verb == TXN_GET || op->verb == TXN_GET_OR_EMPTY)
+               : KV_OK;
+}
+
+/* Changes get that revision. */
+static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
+{
+    struct txn_state *state = call->context;
+    enum kv_error error = KV_OK;
+
+    for (struct txn_key *key = state->keys; key < state->keys + state->n_keys; key++) {
+        key->now =
+            key->read != NULL ? kv_read_row(key->read) : (struct kv_row){.key = key->span.from};
+    }
+    for (struct txn_op *op = state->body.ops;
+         op < state->body.ops + state->body.n && error == KV_OK; op++) {
+        if (op->verb == TXN_GET_TREE) {
+            error = state->is_answering ? tree_show(call, op) : KV_OK;
+        } else if (op->verb != TXN_DELETE_TREE) {
+            error = key_run(call, op, revision);
+        }
+        for (size_t i = 0; op->verb == TXN_DELETE_TREE && i < state->n_keys; i++) {
+            if (span_contains(&op->span, state->keys[i].span.from)) {
+                row_change(op, &state->keys[i].now, revision);
+            }
+        }
+        op->writes |= op->verb == TXN_DELETE_TREE;
+    }
+    return error;
+}
+
+/* ---- The plan ---- */
+
+/* False: there is no room. */
+static bool need(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
+{
+    wanted.keep = SIZE_MAX;
+    wanted.values = true;
+    *ret_read = kv_txn_read(call, &wanted);
+    call->txn.is_undecided |= *ret_read != NULL && !(*ret_read)->is_known;
+    return *ret_read != NULL;
+}
+
+static bool reads_need(struct kv_call *call)
+{
+    struct txn_state *state = call->context;
+    bool has_room = true;
+
+    for (struct txn_key *key = state->keys; key < state->keys + state->n_keys && has_room; key++) {
+        /* Without a history, a key that is shown has to be guarded. */
+        const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_loose(call, key);
+        key->read = NULL;
+        has_room =
+            (key->is_hidden && key->need == NEEDS_NOTHING) ||
+            need(call, (struct kv_read){.span = key->span, .is_shown = is_shown}, &key->read);
+    }
+    for (struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n && has_room;
+         op++) {
+        has_room =
+            op->verb != TXN_GET_TREE ||
+            need(call, (struct kv_read){.span = op->span, .skips_hidden = true, .is_shown = true},
+                 &op->tree);
+    }
+    return has_room;
+}
+
+static enum kv_error decide(struct kv_call *call)
+{
+    struct txn_state *state = call->context;
+
+    if (!reads_need(call)) {
+        return KV_NO_ROOM;
+    }
+    if (call->txn.is_undecided) {
+        return KV_OK;
+    }
+    state->is_answering = state->has_failed = false;
+    const enum kv_error error = ops_run(call, UINT64_MAX);
+    for (size_t i = 0; i < state->body.n; i++) {
+        const struct txn_op *op = &state->body.ops[i];
+        call->txn.writes |= op->writes && !state->has_failed;
+    }
+    /* A lock writes the value, so a key that holds data needs RIGHT_WRITE, too. */
+    for (const struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n; op++) {
+        if (op->verb != TXN_LOCK) {
+            continue;
+        }
+        const struct kv_row row = kv_read_row(state->keys[op->at].read);
+        if (entry_is_data(&row) && !kv_has(call, RIGHT_WRITE, span_scope(&op->span))) {
+            call->txn.writes = false; /* It is refused once that is confirmed */
+            state->refused = &op->span;
+            return error;
+        }
+    }
+    state->refused = NULL;
+    return error;
+}
+
+static struct kv_change change_of(const struct txn_op *op)
+{
+    const struct kv_bytes value = {op->value, op->value_len};
+
+    switch (op->verb) {
+    case TXN_DELETE_TREE:
+        return (struct kv_change){
+            .type = KV_CHANGE_DELETE_RANGE, .key = op->span.from, .value = op->span.to};
+    case TXN_DELETE:
+    case TXN_DELETE_CAS:
+        return (struct kv_change){.type = KV_CHANGE_DELETE, .key = op->span.from};
+    case TXN_LOCK:
+    case TXN_UNLOCK:
+        return (struct kv_change){.type = op->verb == TXN_LOCK ? KV_CHANGE_LOCK : KV_CHANGE_UNLOCK,
+                                  .key = op->span.from,
+                                  .value = value,
+                                  .flags = op->flags,
+                                  .lease = op->lease,
+                                  .is_holder_checked = true};
+    default:
+        return (struct kv_change){
+            .key = op->span.from, .value = value, .flags = op->flags, .keeps_lease = true};
+    }
+}
+
+static enum kv_error command(struct kv_call *call)
+{
+    const struct txn_state *state = call->context;
+
+    for (const struct txn_key *key = state->keys; key < state->keys + state->n_keys; key++) {
+        if (!is_loose(call, key)) {
+            kv_txn_guard_read(call, key->read);
+        } else if (key->need == NEEDS_EXISTENCE && !key->read->is_guarded) {
+            kv_txn_guard(call,
+                         &(struct kv_guard){key->span.from, KV_COMPARE_MOD,
+                                            key->read->count > 0 ? KV_NOT_EQUAL : KV_EQUAL, 0});
+        }
+    }
+    for (size_t i = 0; i < state->body.n && call->txn.writes; i++) {
+        if (state->body.ops[i].writes) {
+            const struct kv_change change = change_of(&state->body.ops[i]);
+            (void)kv_txn_change(call, &change);
+        }
+    }
+    return KV_OK;
+}
+
+static enum kv_error answer(struct kv_call *call)
+{
+    struct txn_state *state = call->context;
+
+    if (state->refused != NULL) {
+        return kv_permit_span(call, RIGHT_WRITE, state->refused) ? KV_DENIED : call->error;
+    }
+    state->results = (struct kv_rows){0};
+    state->is_answering = true;
+    return state->has_failed ? KV_OK
+                             : ops_run(call, call->txn.is_committed ? call->revision : UINT64_MAX);
+}
+
+void txn_plan_refused(const struct kv_call *call)
+{
+    struct txn_state *state = call->context;
+    size_t change = 0;
+
+    state->has_failed = true;
+    for (size_t i = 0; i < state->body.n; i++) {
+        if (state->body.ops[i].writes && change++ == call->txn.refused_at) {
+            state->failures[i] = call->cause == REPLICA_REFUSED
+                                     ? "failed to lock key \"%.*s\" due to lock delay"
+                                     : NO_SESSION;
+        }
+    }
+}
+
+/* ---- The beginning ---- */
+
+static int ops_compare(const void *left, const void *right)
+{
+    return bytes_compare((*(const struct txn_op *const *)left)->span.from,
+                         (*(const struct txn_op *const *)right)->span.from);
+}
+
+/* Lists the different keys, and the sessions that lock. False: out of memory. */
+static bool keys_list(struct arena *arena, struct txn_state *state, struct kv_txn_options *options)
+{
+    const size_t n_ops = state->body.n;
+    struct txn_op **sorted = arena_take(arena, n_ops * sizeof(*sorted));
+    size_t n = 0;
+
+    state->keys = arena_take(arena, n_ops * sizeof(*state->keys));
+    state->failures = arena_take_zeros(arena, n_ops, sizeof(*state->failures));
+    options->uses = arena_take(arena, n_ops * sizeof(*options->uses));
+    if (sorted == NULL || state->keys == NULL || state->failures == NULL || options->uses == NULL) {
+        return false;
+    }
+    for (struct txn_op *op = state->body.ops; op < state->body.ops + n_ops; op++) {
+        const struct kv_bytes key = {op->key, op->key_len};
+        if (txn_verb_takes_prefix(op->verb)
+                ? !span_of_prefix(arena, key, &op->span)
+                : !span_make(arena, key, (struct kv_bytes){0}, &op->span)) {
+            return false;
+        }
+        if (op->span.single) {
+            sorted[n++] = op;
+        }
+        if (op->verb == TXN_LOCK && op->lease != 0) {
+            options->uses[options->n_uses++] =
+                (struct kv_lease_use){.lease = op->lease, .key = key};
+        }
+        options->is_read_only &= !txn_verb_writes(op->verb);
+    }
+    qsort(sorted, n, sizeof(*sorted), ops_compare);
+    for (size_t i = 0; i < n; i++) {
+        if (i == 0 || ops_compare(&sorted[i - 1], &sorted[i]) != 0) {
+            state->keys[state->n_keys++] = (struct txn_key){.span = sorted[i]->span};
+        }
+        struct txn_key *key = &state->keys[sorted[i]->at = state->n_keys - 1];
+        key->need =
+            verbs[sorted[i]->verb].need > key->need ? verbs[sorted[i]->verb].need : key->need;
+    }
+    return true;
+}
+
+void txn_plan_begin(struct kv_call *call, struct txn_state *state)
+{
+    static const struct kv_plan plan = {permit, decide, command, answer};
+    struct kv_txn_options options = {.reads_max = state->body.n,
+                                     .ops_max = 2 * state->body.n,
+                                     .bytes_max = CONSUL_ANSWER_BYTES_MAX,
+                                     .is_read_only = true};
+
+    call->context = state;
+    call->resume = kv_fail_memory;
+    if (keys_list(&call->arena, state, &options)) {
+        kv_txn(call, &plan, &options);
+    }
+}

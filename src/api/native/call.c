@@ -1,0 +1,98 @@
+/* See call.h. */
+#include "api/native/call.h"
+
+#include "api/native/keys.h"
+#include "api/native/value_answer.h"
+#include "front/forward.h"
+#include "http/call_error.h"
+#include "http/respond.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
+                      size_t bytes, runner_done *done)
+{
+    static const enum kv_level levels[] = {[URI_LEVEL_DEFAULT] = KV_LEADER,
+                                           [URI_LEVEL_CONSISTENT] = KV_CONFIRMED,
+                                           [URI_LEVEL_STALE] = KV_STALE};
+    static const struct uri_query usual;
+    struct request *request = request_new(req, loop);
+
+    if (request == NULL) {
+        return NULL;
+    }
+    struct runner *runner = runner_new(request, bytes, done);
+    query = query != NULL ? query : &usual;
+    runner->call.redirects = !forward_wanted(req, loop);
+    runner->call.freshness = (struct kv_freshness){.level = levels[query->level],
+                                                   .is_bounded = query->stale_bounded,
+                                                   .age_ms_max = query->stale_ms_max,
+                                                   .confirms_future = true};
+    return runner;
+}
+
+bool native_call_failed(struct runner *runner, bool is_write)
+{
+    const struct kv_call *call = &runner->call;
+    struct request *request = runner->request;
+    char message[96];
+
+    if (call->stale.index != 0) {
+        value_answer_add_state(request->req, call->stale.index, call->stale.age_ms);
+    }
+    switch (call->error) {
+    case KV_OK:
+        return false;
+    case KV_TIERS:
+        value_answer_error(request_take(request), runner->loop, call->cause);
+        break;
+    case KV_FUTURE_REVISION:
+        snprintf(message, sizeof(message), "the store is at revision %" PRIu64, call->revision);
+        respond_error(request_take(request), runner->loop, 400, "future_revision", message,
+                      OUTCOME_NOT_APPLIED);
+        break;
+    case KV_COMPACTED:
+        if (call->cause != 0) {
+            respond_replica_error(request, call->cause, false);
+            break;
+        }
+        value_answer_compacted(request_take(request), runner->loop, call->oldest,
+                               "the history no longer has this version: it begins with revision "
+                               "%" PRIu64,
+                               call->oldest);
+        break;
+    default:
+        respond_call_error(runner, is_write);
+    }
+    return true;
+}
+
+void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
+                        h2o_iovec_t after)
+{
+    struct loop *loop = runner->loop;
+    h2o_req_t *req = request_take(runner->request);
+
+    kv_call_answered(&runner->call);
+    if (blob == NULL) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_UNKNOWN);
+        return;
+    }
+    respond_begin(req, loop, 200);
+    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
+                   H2O_STRLIT("application/json"));
+    respond_blob(req, loop, before, blob, after, method_is(req, "HEAD"));
+    blob_release(blob);
+}
+
+void native_call_answer_key(struct runner *runner, const struct uri_query *query,
+                            struct kv_bytes key)
+{
+    const struct tiers_record *record = runner->call.record;
+    h2o_req_t *req = request_take(runner->request);
+
+    runner->call.record = NULL;
+    value_answer(req, runner->loop, query, method_is(req, "HEAD"), key.at, key.n,
+                 record != NULL ? 0 : TIERS_NOT_FOUND, record);
+}

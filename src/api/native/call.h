@@ -1,0 +1,21 @@
+/* Calls of the core (kv/kv.h) for the native endpoints. Runs on the loop's thread. */
+#ifndef TIERKV_API_NATIVE_CALL_H
+#define TIERKV_API_NATIVE_CALL_H
+
+#include "front/runner.h"
+
+/* As runner_new(), with a new request. The call redirects unless the client wants it forwarded, and reads at
+ * the query's level; NULL: at the default one. Returns NULL if the request was answered. */
+void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
+                      size_t bytes, runner_done *done);
+/* The first thing that `done` does. Adds the headers of a stale read. True: the call has failed, and the
+ * request was answered. */
+bool native_call_failed(struct runner *runner, bool is_write);
+/* Sends 200 with `before`, the blob and `after`, as JSON. Takes over the reference. NULL: out of memory. */
+void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
+                        h2o_iovec_t after);
+/* Answers as GET /key/K does with call->record. */
+void native_call_answer_key(struct runner *runner, const struct uri_query *query,
+                            struct kv_bytes key);
+
+#endif

@@ -1,0 +1,466 @@
+/* See runner.h.
+ *
+ * Most reads are answered at once. So the steps run in a loop, and do not call each other. A runner that
+ * another one wakes goes on in the loop's next turn, where nothing else is under way. */
+#include "front/runner_private.h"
+
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "front/caller.h"
+#include "front/forward.h"
+#include "front/watching_private.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* What the engine needs for a row of a page, beside key and value. */
+#define PAGE_ROW_BYTES 160
+/* Other threads free memory and the engine's threads, and tell nobody. */
+#define LOOK_MS 1
+/* After so long, a call takes less memory than it would like. */
+#define MODEST_MS 200
+
+/* ---- For the call ---- */
+
+static const struct grants *host_grants(struct kv_call *call)
+{
+    return loop_grants(runner_of(call)->loop);
+}
+
+static enum verdict host_check(struct kv_call *call, unsigned rights, struct scope scope)
+{
+    const struct runner *runner = runner_of(call);
+
+    return caller_check(runner->loop, runner->request->caller, rights, scope);
+}
+
+static uint64_t host_state_age_ms(struct kv_call *call)
+{
+    return loop_state_age_ms(runner_of(call)->loop);
+}
+
+static bool host_lacks_state(struct kv_call *call)
+{
+    return forward_lacks_state(runner_of(call)->loop);
+}
+
+/* ---- Opening and closing ---- */
+
+void runner_open(struct runner *runner, struct request *request, runner_done *done)
+{
+    static const struct kv_host host = {host_grants, host_check, host_state_age_ms,
+                                        host_lacks_state};
+    const struct http_server *server = request->loop->server;
+    struct kv_call *call = &runner->call;
+
+    call->host = &host;
+    call->tiers = server->options.tiers;
+    call->replica = server->options.replica;
+    call->identity = &request->caller->identity;
+    call->value_bytes_max = server->options.max_value_bytes;
+    call->account.budget = server->budget;
+    kv_call_open(call);
+    runner->request = request;
+    runner->loop = request->loop;
+    runner->done = done;
+    request_retain(request);
+}
+
+static void key_abandon(struct runner *runner)
+{
+    const struct kv_bytes key = runner->call.abandoned;
+    struct replica_operation *operation = replica_delete_new(key.at, key.n);
+
+    runner->call.abandoned.n = 0;
+    runner->request->vanished = NULL;
+    if (operation != NULL) {
+        operation->forward = true;
+        (void)caller_sign(runner->loop, runner->request->caller,
+                          operation); /* Or it goes unsigned */
+        request_send_off(runner->loop, operation);
+    }
+}
+
+static void client_vanished(struct request *request)
+{
+    key_abandon(request->runner);
+}
+
+static void queue_leave(struct runner *runner)
+{
+    if (h2o_linklist_is_linked(&runner->queued)) {
+        h2o_linklist_unlink(&runner->queued);
+    }
+}
+
+void runner_queue(struct runner *runner, h2o_linklist_t *queue)
+{
+    queue_leave(runner);
+    h2o_linklist_insert(queue, &runner->queued);
+}
+
+void runner_close(struct runner *runner)
+{
+    if (runner->call.abandoned.n > 0 && runner->request->waits) {
+        key_abandon(runner);
+    }
+    if (runner->page_bytes > 0) {
+        tiers_reader_range_cancel(runner->loop->reader, &runner->call.range);
+        account_give(&runner->call.account, runner->page_bytes);
+    }
+    runner_watch_end(runner);
+    shared_range_leave(runner);
+    queue_leave(runner);
+    h2o_timeout_unlink(&runner->timer);
+    kv_call_close(&runner->call);
+    request_release(runner->request);
+}
+
+static void runner_disposed(void *pointer)
+{
+    runner_close(pointer);
+}
+
+void *runner_new(struct request *request, size_t bytes, runner_done *done)
+{
+    struct runner *runner = h2o_mem_alloc_shared(&request->req->pool, bytes, runner_disposed);
+
+    memset(runner, 0, bytes);
+    runner_open(runner, request, done);
+    return runner;
+}
+
+/* ---- Reads. Each returns true if the step is done already ---- */
+
+static void got(struct request *request, int status, const struct tiers_record *record)
+{
+    struct runner *runner = request->runner;
+
+    if (status == TIERS_BUSY && !runner->call.fetch.tolerates_damage) {
+        runner_queue(runner, &runner->loop->runners->gets);
+        return;
+    }
+    runner->call.status = status;
+    runner->call.record = status == 0 ? record : NULL;
+    runner->replied = true;
+    if (!runner->going) {
+        runner_run(runner);
+    }
+}
+
+static bool get(struct runner *runner)
+{
+    struct request *request = runner->request;
+
+    request->key = runner->call.key.at;
+    request->key_len = runner->call.key.n;
+    request->read_replied = got;
+    runner->replied = false;
+    runner->going = true;
+    request_read(request);
+    runner->going = false;
+    return runner->replied;
+}
+
+static void page_bytes_give(struct runner *runner)
+{
+    account_give(&runner->call.account, runner->page_bytes);
+    runner->page_bytes = 0;
+    if (runner->call.account.ticket == 0) { /* Otherwise it has waited for the rest */
+        account_settle(&runner->call.account);
+    }
+}
+
+static void page_done(struct tiers_range *range, int status)
+{
+    struct runner *runner = range->owner;
+
+    page_bytes_give(runner);
+    runner->call.status = status;
+    if (runner->request->waits) {
+        runner_run(runner);
+    } else {
+        shared_range_leave(runner);
+    }
+}
+
+/* A small budget makes pages small. The first row may exceed their limit. */
+static bool page_read(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+    struct tiers_range *range = &call->range;
+    const size_t most = budget_max(call->account.budget) / 8;
+    const size_t first =
+        range->values && range->space == TIERS_SPACE_USER ? call->value_bytes_max : 0;
+
+    range->bytes_max = range->bytes_max < most ? range->bytes_max : most;
+    size_t bytes =
+        range->keys_max * PAGE_ROW_BYTES + (range->bytes_max > first ? range->bytes_max : first);
+    bytes = bytes < most ? bytes : most;
+    /* A renewal must not wait for memory, or a large list would end leases. */
+    const bool forced = call->account.forces;
+    call->account.forces = forced || range->space == TIERS_SPACE_SYSTEM;
+    const bool has_room = account_take(&call->account, bytes);
+    call->account.forces = forced;
+    if (!has_room) {
+        call->status = TIERS_NO_MEMORY;
+        return true;
+    }
+    runner->page_bytes = bytes;
+    range->done = page_done;
+    range->owner = runner;
+    call->status = tiers_reader_range(runner->loop->reader, range);
+    if (call->status == 0) {
+        return false;
+    }
+    page_bytes_give(runner);
+    if (call->status == TIERS_BUSY) {
+        runner_queue(runner, &runner->loop->runners->pages);
+    }
+    return call->status != TIERS_BUSY;
+}
+
+/* ---- Operations ---- */
+
+static void replied(struct request *request, const struct replica_operation *operation)
+{
+    struct runner *runner = request->runner;
+
+    if (operation->type == REPLICA_WRITE) {
+        metrics_observe(METRIC_WRITE_LATENCY, runner->loop->replies_us - request->began_us);
+    }
+    runner->call.status = operation->status;
+    runner->call.reply = operation;
+    runner_run(runner);
+}
+
+static bool submit(struct runner *runner)
+{
+    struct request *request = runner->request;
+    struct replica_operation *operation = runner->call.operation;
+    const bool stays_known = request->outcome_known && (operation->type == REPLICA_HISTORY ||
+                                                        operation->type == REPLICA_CHANGES);
+
+    runner->call.status = request_try_submit(request, operation, replied);
+    request->outcome_known = stays_known;
+    metrics_add(METRIC_REFUSED_BUSY, runner->call.status == REPLICA_BUSY);
+    return runner->call.status != 0;
+}
+
+static void wait_over(h2o_timeout_entry_t *entry)
+{
+    struct runner *runner = H2O_STRUCT_FROM_MEMBER(struct runner, timer, entry);
+
+    runner_queue(runner, &runner->loop->runners->ready);
+}
+
+/* ---- The steps ---- */
+
+static void step_next(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+
+    runner->step = kv_next(call);
+    if (call->abandoned.n > 0 && (call->error == KV_DENIED || call->error == KV_UNKNOWN_CALLER ||
+                                  call->error == KV_LEASE_DENIED)) {
+        key_abandon(runner); /* Or it would get the lock without the right */
+    }
+    if (call->abandoned.n > 0 || runner->request->vanished == client_vanished) {
+        runner->request->vanished = call->abandoned.n > 0 ? client_vanished : NULL;
+    }
+}
+
+/* True: the step is done already. After false the runner may be gone. */
+static bool step_begin(struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+
+    switch (runner->step) {
+    case KV_STEP_CONFIRM:
+        request_submit_consistent(runner->request, replied);
+        return false;
+    case KV_STEP_GET:
+        return get(runner);
+    case KV_STEP_READ:
+        if (!h2o_linklist_is_empty(&runners->pages)) {
+            runner_queue(runner, &runners->pages);
+            return false;
+        }
+        return page_read(runner);
+    case KV_STEP_SUBMIT:
+        return submit(runner);
+    case KV_STEP_YIELD:
+        runner_queue(runner, &runners->ready);
+        return false;
+    case KV_STEP_WAIT:
+        runner->timer.cb = wait_over;
+        h2o_timeout_link(runner->loop->context.loop, &runner->loop->context.hundred_ms_timeout,
+                         &runner->timer);
+        return false;
+    case KV_STEP_ROOM:
+        runner->queued_ms = clock_now_ms();
+        runner_queue(runner, &runners->room);
+        return false;
+    case KV_STEP_WATCH:
+        account_settle(&runner->call.account);
+        return !runner_watch_begin(runner);
+    case KV_STEP_SHARE:
+        return shared_range_ask(runner, true);
+    case KV_STEP_PUBLISH:
+        shared_range_publish(runner);
+        account_settle(&runner->call.account);
+        return true;
+    case KV_STEP_OUTSIDE:
+        runner->call.outside(&runner->call);
+        return false;
+    case KV_STEP_DONE:
+    case KV_STEP_AGAIN:
+        break;
+    }
+    assert(runner->step == KV_STEP_DONE);
+    shared_range_leave(runner);
+    runner->done(runner);
+    return false;
+}
+
+void runner_run(struct runner *runner)
+{
+    assert(runner->request->waits && !h2o_linklist_is_linked(&runner->queued));
+    runner->request->runner = runner;
+    do {
+        step_next(runner);
+    } while (step_begin(runner));
+}
+
+/* ---- The loop ---- */
+
+/* Takes the first runner whose request still waits. NULL: there is none. */
+static struct runner *queue_take(h2o_linklist_t *queue)
+{
+    while (!h2o_linklist_is_empty(queue)) {
+        struct runner *runner = H2O_STRUCT_FROM_MEMBER(struct runner, queued, queue->next);
+        h2o_linklist_unlink(&runner->queued);
+        if (runner->request->waits) {
+            return runner;
+        }
+        shared_range_leave(runner);
+        account_settle(&runner->call.account);
+    }
+    return NULL;
+}
+
+/* Those that are in the queue now get their turn. One that is refused again stays the first, and the others
+ * stay behind it. */
+static void queue_serve(h2o_linklist_t *queue, bool (*begin)(struct runner *),
+                        bool stops_at_refusal)
+{
+    h2o_linklist_t due;
+
+    h2o_linklist_init_anchor(&due);
+    h2o_linklist_insert_list(&due, queue);
+    for (struct runner *runner; (runner = queue_take(&due)) != NULL;) {
+        if (begin(runner)) {
+            runner_run(runner);
+        } else if (stops_at_refusal && queue->prev == &runner->queued) {
+            h2o_linklist_unlink(&runner->queued);
+            h2o_linklist_insert(due.next, &runner->queued);
+            h2o_linklist_insert_list(queue->next, &due);
+        }
+    }
+}
+
+static bool is_ready(struct runner *runner)
+{
+    runner_watch_end(runner);
+    return true;
+}
+
+static bool ask_again(struct runner *runner)
+{
+    return shared_range_ask(runner, false);
+}
+
+static bool has_room(struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+    const bool has_turn =
+        account_has_turn(&runner->call.account, runners->room_ms - runner->queued_ms >= MODEST_MS);
+
+    if (!has_turn) {
+        runner_queue(runner, &runners->room);
+    }
+    return has_turn;
+}
+
+void runners_prepare(struct loop *loop)
+{
+    if (!h2o_linklist_is_empty(&loop->runners->asking)) {
+        loop->watching->woken = true; /* They wait for what the feed has by now */
+    }
+}
+
+static bool any_waits(const struct runners *runners)
+{
+    return runners->gets.next != &runners->gets || runners->pages.next != &runners->pages ||
+           runners->room.next != &runners->room;
+}
+
+int runners_sleep_ms(const struct loop *loop, int ms)
+{
+    const struct runners *runners = loop->runners;
+
+    if (runners->ready.next != &runners->ready || runners->asking.next != &runners->asking) {
+        return 0;
+    }
+    return any_waits(runners) && ms > LOOK_MS ? LOOK_MS : ms;
+}
+
+void runners_turn(struct loop *loop)
+{
+    struct runners *runners = loop->runners;
+
+    if (runners->n_kept > 0) {
+        shared_ranges_trim(loop, false);
+    }
+    if (runners_sleep_ms(loop, LOOK_MS + 1) > LOOK_MS) {
+        return;
+    }
+    queue_serve(&runners->asking, ask_again, false);
+    queue_serve(&runners->ready, is_ready, false);
+    queue_serve(&runners->gets, get, true);
+    queue_serve(&runners->pages, page_read, true);
+    const uint64_t now = clock_now_ms();
+    if (now - runners->room_ms >= LOOK_MS) {
+        runners->room_ms = now;
+        queue_serve(&runners->room, has_room, false);
+    }
+    h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
+}
+
+bool runners_open(struct loop *loop)
+{
+    struct runners *runners = calloc(1, sizeof(*runners));
+
+    loop->runners = runners;
+    if (runners == NULL) {
+        return false;
+    }
+    h2o_linklist_init_anchor(&runners->ready);
+    h2o_linklist_init_anchor(&runners->asking);
+    h2o_linklist_init_anchor(&runners->gets);
+    h2o_linklist_init_anchor(&runners->pages);
+    h2o_linklist_init_anchor(&runners->room);
+    h2o_linklist_init_anchor(&runners->kept);
+    runners->seed = kv_lease_id_new();
+    return true;
+}
+
+void runners_close(struct loop *loop)
+{
+    if (loop->runners != NULL) {
+        shared_ranges_trim(loop, true);
+        free(loop->runners);
+        loop->runners = NULL;
+    }
+}
