@@ -164,7 +164,8 @@ int driver_transfer(struct driver *driver, raft_id id)
 
 /* Asks the core only when the log is at rest. Otherwise it sends TimeoutNow at the first
  * confirmation, even of an old entry. A voter that is still storing later entries ignores that
- * message, and all wait until the core gives up.
+ * message, and all wait until the core gives up. An unhealthy leader may never commit its last entries, so
+ * that in the end it is enough that the successor has them.
  *
  * TimeoutNow may arrive long after that. So an empty entry follows a transfer that has failed. A
  * successor with that entry ignores the message, and one without it gets no majority. */
@@ -176,8 +177,10 @@ void driver_transfer_check(struct driver *driver)
     }
     raft_index last = raft_last_index(&driver->raft);
     raft_index match = 0;
+    const bool is_over = driver->callbacks->now_ms(driver->context) >= driver->successor_until_ms;
     if (raft_match_index(&driver->raft, id, &match) == 0 && match == last &&
-        raft_commit_index(&driver->raft) == last) {
+        (raft_commit_index(&driver->raft) == last ||
+         (is_over && driver->health != DRIVER_HEALTHY))) {
         driver->successor = 0;
         driver->handover_index = last + 1;
         driver->barrier_due = true;
@@ -185,7 +188,7 @@ void driver_transfer_check(struct driver *driver)
         if (driver_step(driver, &event) != 0) {
             log_warning("leadership cannot be handed over", LOG_HEX("raft_id", id));
         }
-    } else if (driver->callbacks->now_ms(driver->context) >= driver->successor_until_ms) {
+    } else if (is_over) {
         driver->successor = 0;
     }
 }

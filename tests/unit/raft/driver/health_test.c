@@ -77,6 +77,36 @@ static void a_leader_is_told_who_is_healthy(void **state)
     assert_int_equal(driver_peer_health(&leader->driver, unhealthy->id), DRIVER_HEALTHY);
 }
 
+static raft_id unsent;
+
+static int send_no_entries(void *context, const struct raft_message *message, driver_sent done,
+                           void *owner)
+{
+    return message->server_id == unsent && message->type == RAFT_APPEND_ENTRIES
+               ? RAFT_NOCONNECTION
+               : sim_send(context, message, done, owner);
+}
+
+/* The third voter takes no entries of this leader, as if it waited for a state from the leader's disk. */
+static void a_leader_whose_disk_hangs_hands_over_what_it_cannot_commit(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    struct sim_node *successor = sim_other_than(sim, leader);
+    raft_index index;
+
+    sim_write_everywhere(sim, leader);
+    unsent = node_other_than(sim, leader, successor)->id;
+    leader->send = send_no_entries;
+    leader->disk_stalled = true;
+    assert_int_equal(sim_write(leader, 64, &index), 0);
+    driver_set_health(&leader->driver, DRIVER_DISK_HANGS);
+    assert_int_equal(driver_transfer(&leader->driver, successor->id), 0);
+    sim_run(sim, 4 * SIM_ELECTION_MS);
+    assert_ptr_equal(sim_leader(sim), successor);
+    assert_true(sim->committed >= index);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -84,6 +114,7 @@ int main(void)
         SIM_TEST(where_all_are_unhealthy_one_of_them_leads),
         SIM_TEST(an_unhealthy_node_leads_if_only_it_has_all_entries),
         SIM_TEST(a_leader_is_told_who_is_healthy),
+        SIM_TEST(a_leader_whose_disk_hangs_hands_over_what_it_cannot_commit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
