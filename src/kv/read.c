@@ -291,6 +291,7 @@ static enum kv_step page_fetch(struct kv_call *call)
                        .bytes_enough = keep != SIZE_MAX ? list->bytes_enough : 0,
                        .bytes_max = list->bytes_max,
                        .counts = list->counts,
+                       .wants_absence = true,
                        .ignores_changes = list->accepts_inexact && call->losses > 1,
                        .then = page_fetched};
     return fetch_begin(call);

@@ -170,7 +170,7 @@ static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *the
                                               : shown < most                       ? most - shown
                                                                                    : 0,
                                  .counts = !read->skips_hidden,
-                                 .wants_absence = txn->is_fresh && txn->n_reads > 1,
+                                 .wants_absence = txn->is_fresh,
                                  .tolerates_damage = read->tolerates_damage,
                                  .ignores_changes = at == 0 && call->losses > 1,
                                  .then = then};
@@ -196,7 +196,7 @@ static bool read_find(struct kv_txn *txn)
 {
     for (; txn->next < txn->n_reads; txn->next++) {
         const struct kv_read *read = txn->reads[txn->next];
-        if (!read->is_known || (!read->has_moment && txn->is_fresh && txn->n_reads > 1)) {
+        if (!read->is_known || (!read->has_moment && txn->is_fresh)) {
             return true;
         }
     }
