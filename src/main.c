@@ -32,11 +32,13 @@
 #include "tiers/tiers.h"
 #include "watch/feed.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 
 #define EXIT_USAGE 2
 
@@ -45,6 +47,9 @@
 #define DESCRIPTORS_RESERVED 512
 
 #define ERROR_TEXT_BYTES 512
+
+#define TIGHT_MEMORY_BYTES (1ull << 30)
+#define ARENAS             4 /* As in malloc_conf */
 
 /* Read by jemalloc before main.
  *
@@ -190,6 +195,39 @@ static struct memory_part memory_part(uint64_t setting)
     return (struct memory_part){.bytes = setting, .fixed = setting != 0};
 }
 
+static unsigned cores(void)
+{
+    cpu_set_t set;
+    if (sched_getaffinity(0, sizeof(set), &set) != 0) {
+        return 1;
+    }
+    return (unsigned)CPU_COUNT(&set);
+}
+
+static unsigned http_loops(const struct node *node)
+{
+    return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
+}
+
+/* With little memory, the unused parts of huge pages and the freed pages of one second would exceed the reserve. */
+static void allocator_tighten(void)
+{
+    int (*control)(const char *, void *, size_t *, void *, size_t);
+    ssize_t at_once = 0;
+
+    (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
+    if (control == NULL) {
+        return; /* Built without jemalloc */
+    }
+    (void)control("arenas.dirty_decay_ms", NULL, NULL, &at_once, sizeof(at_once));
+    for (int i = 0; i < ARENAS; i++) { /* It fails for an arena that is not made yet */
+        char name[32];
+        snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
+        (void)control(name, NULL, NULL, &at_once, sizeof(at_once));
+    }
+}
+
 /* Settings that are left to `auto` share what memory there is. */
 static void memory_share(struct node *node)
 {
@@ -204,7 +242,10 @@ static void memory_share(struct node *node)
         bytes = memory_budget_default(container_bytes, machine_bytes, node->memory.hot.fixed);
     }
     const uint64_t needed =
-        memory_budget_share(bytes, config_write_bytes_max(config), &node->memory);
+        memory_budget_share(bytes, config_write_bytes_max(config), http_loops(node), &node->memory);
+    if (bytes < TIGHT_MEMORY_BYTES) {
+        allocator_tighten();
+    }
     log_info("memory", LOG_U64("memory_bytes", bytes), LOG_U64("hot_bytes", node->memory.hot.bytes),
              LOG_U64("buffers_bytes_max", node->memory.buffers.bytes),
              LOG_U64("operations_bytes_max", node->memory.operations.bytes),
@@ -288,20 +329,6 @@ static void state_received(void *context)
 {
     (void)context;
     signals_reopen();
-}
-
-static unsigned cores(void)
-{
-    cpu_set_t set;
-    if (sched_getaffinity(0, sizeof(set), &set) != 0) {
-        return 1;
-    }
-    return (unsigned)CPU_COUNT(&set);
-}
-
-static unsigned http_loops(const struct node *node)
-{
-    return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
 }
 
 static bool member_runs(void *context, const char *http_address, const char *raft_address,

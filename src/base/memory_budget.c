@@ -2,7 +2,7 @@
  *
  *   memory = the program itself
  *          + an eighth for the kernel, the page cache, and what the allocator cannot return
- *          + hot tier + buffers + waiting writes + cached log
+ *          + hot tier + buffers + waiting writes + cached log + loops
  *
  * Beyond a certain size, more room for buffers, waiting writes and the log brings no gain. The hot
  * tier gets the rest.
@@ -11,8 +11,10 @@
 
 #define MIB (1ull << 20)
 
-/* For code, stacks, event loops, flushes and the transactions of the index. */
+/* For code, other threads, flushes and the transactions of the index. */
 #define PROGRAM_BYTES (64 * MIB)
+/* For what each loop keeps: its stack, spare buffers, and the allocator's cache of its thread. */
+#define LOOP_BYTES (3 * MIB / 2)
 
 struct share {
     uint64_t permille; /* Of the rest after the program and the eighth */
@@ -47,7 +49,7 @@ uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes,
     return hot_fixed ? machine_bytes : machine_bytes / 4;
 }
 
-uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max,
+uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget)
 {
     const uint64_t left = without(without(memory_bytes, PROGRAM_BYTES), memory_bytes / 8);
@@ -59,8 +61,8 @@ uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max,
     part_fill(&budget->buffers, &buffers_share, left);
     part_fill(&budget->operations, &operations, left);
     part_fill(&budget->log_cache, &log_cache_share, left);
-    const uint64_t others =
-        budget->buffers.bytes + budget->operations.bytes + budget->log_cache.bytes;
+    const uint64_t others = budget->buffers.bytes + budget->operations.bytes +
+                            budget->log_cache.bytes + loops * LOOP_BYTES;
     part_fill(&budget->hot, &hot_share, without(left, others));
     return (PROGRAM_BYTES + others + budget->hot.bytes) / 7 * 8;
 }

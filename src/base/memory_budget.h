@@ -24,8 +24,9 @@ struct memory_budget {
 uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes, bool hot_fixed);
 
 /* Fills in the parts that are not fixed. `write_bytes_max` is the largest write, which must fit.
+ * The hot tier pays for the `loops` that serve clients, so that no limit of requests depends on their number.
  * Returns the memory that all parts need. It exceeds `memory_bytes` if they do not fit. */
-uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max,
+uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget);
 
 #endif

@@ -148,7 +148,7 @@ static void room_found(struct room *room, bool is_granted)
 
 static void asking_send(struct asking *asking)
 {
-    asking->room.is_patient = true;
+    asking->room.is_patient = asking->room.is_for_history = true;
     if (asking->operation == NULL) {
         asking_end(asking, REPLICA_NO_MEMORY, NULL);
     } else if (asking->watching->is_closed) {

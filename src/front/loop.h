@@ -133,6 +133,7 @@ struct loop {
         uint64_t looked_ms;                                   /* Time of the last check */
         size_t standing_bytes, answer_bytes; /* What it has counted in the budget */
         size_t held_bytes;                   /* Its part of the server's */
+        size_t small_bytes;                  /* Of answer_bytes: its part of rooms.granted */
         size_t spare_bytes;                  /* Of answer_bytes: for the next answers */
         size_t made_bytes;                   /* Answers and messages since the last check */
         _Atomic size_t largest_bytes; /* Any thread: the most that one of its connections holds */

@@ -161,7 +161,7 @@ static void held_publish(struct loop *loop)
 {
     struct http_server *server = loop->server;
     const size_t other = other_bytes(loop);
-    size_t standing = 0, answers = 0, largest = 0;
+    size_t standing = 0, answers = 0, small = 0, largest = 0;
 
     for (const struct connection *connection = loop->connections; connection != NULL;
          connection = connection->next) {
@@ -169,6 +169,7 @@ static void held_publish(struct loop *loop)
             const size_t bytes = connection->held_bytes + connection->answer_bytes;
             standing += connection->held_bytes;
             answers += connection->answer_bytes;
+            small += room_small_bytes(server, connection->answer_bytes);
             largest = bytes > largest ? bytes : largest;
         }
     }
@@ -176,11 +177,13 @@ static void held_publish(struct loop *loop)
     budget_force(server->budget, without(now, before));
     budget_give(server->budget, without(before, now));
     server->rooms.standing += now - before;
-    room_force(server, without(answers, loop->buffers.answer_bytes));
-    room_give(server, without(loop->buffers.answer_bytes, answers));
+    budget_force(server->budget, without(answers, loop->buffers.answer_bytes));
+    budget_give(server->budget, without(loop->buffers.answer_bytes, answers));
+    server->rooms.granted += small - loop->buffers.small_bytes;
     server->buffers.held_bytes += standing + answers - loop->buffers.held_bytes;
     loop->buffers.standing_bytes = now;
     loop->buffers.answer_bytes = answers;
+    loop->buffers.small_bytes = small;
     loop->buffers.held_bytes = standing + answers;
     loop->buffers.largest_bytes = largest;
     loop->buffers.spare_bytes = loop->buffers.made_bytes = 0;
@@ -462,6 +465,7 @@ static bool spare_fill(struct loop *loop, size_t bytes, bool forces)
         return false;
     }
     loop->buffers.answer_bytes += more;
+    loop->buffers.small_bytes += room_small_bytes(loop->server, more);
     loop->buffers.spare_bytes += more;
     return true;
 }

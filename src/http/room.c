@@ -1,4 +1,4 @@
-/* See room.h. A body first waits for the bodies' share, and then for the budget like everything else. */
+/* See room.h. A body or a read of the history first waits for its share, and then for the budget like everything else. */
 #include "http/room.h"
 
 #include "base/clock.h"
@@ -7,21 +7,31 @@
 
 #include <assert.h>
 
-#define BODIES_BYTES_MIN (64u << 10)
+#define SHARE_BYTES_MIN (64u << 10)
 /* In one turn, smaller rooms may pass so many that do not fit. */
 #define PASSED_MAX 16
 
 /* ---- Counting ---- */
 
+static size_t eighth_of(const struct http_server *server)
+{
+    return budget_max(server->budget) - budget_request_max(server->budget);
+}
+
+size_t room_small_bytes(const struct http_server *server, size_t bytes)
+{
+    return bytes <= eighth_of(server) ? bytes : 0;
+}
+
 void room_force(struct http_server *server, size_t bytes)
 {
     budget_force(server->budget, bytes);
-    server->rooms.granted += bytes;
+    server->rooms.granted += room_small_bytes(server, bytes);
 }
 
 void room_give(struct http_server *server, size_t bytes)
 {
-    server->rooms.granted -= bytes;
+    server->rooms.granted -= room_small_bytes(server, bytes);
     budget_give(server->budget, bytes);
 }
 
@@ -29,7 +39,7 @@ static bool take(struct http_server *server, size_t bytes, bool is_body)
 {
     struct budget *budget = server->budget;
     struct rooms_shared *shared = &server->rooms;
-    const size_t most = budget_max(budget), eighth = most - budget_request_max(budget);
+    const size_t most = budget_max(budget), eighth = eighth_of(server);
     const bool may_be_alone = !is_body || bytes > eighth;
 
     if (budget_take(budget, bytes) ||
@@ -38,7 +48,7 @@ static bool take(struct http_server *server, size_t bytes, bool is_body)
         (may_be_alone &&
          budget_take_below(budget, bytes,
                            shared->standing + budget_used(shared->bodies) + eighth))) {
-        shared->granted += bytes;
+        shared->granted += room_small_bytes(server, bytes);
         return true;
     }
     return false;
@@ -70,11 +80,16 @@ static struct room *room_at(h2o_linklist_t *link)
     return H2O_STRUCT_FROM_MEMBER(struct room, link, link);
 }
 
+static struct room_queue *share_queue_of(const struct room *room)
+{
+    return &room->loop->rooms.queues[room->sender != NULL   ? ROOMS_FOR_BODIES
+                                     : room->is_for_history ? ROOMS_FOR_HISTORY
+                                                            : ROOMS_FOR_BUDGET];
+}
+
 static struct room_queue *queue_of(const struct room *room)
 {
-    struct rooms *rooms = &room->loop->rooms;
-
-    return room->sender != NULL && !room->has_share ? &rooms->for_share : &rooms->for_budget;
+    return room->has_share ? &room->loop->rooms.queues[ROOMS_FOR_BUDGET] : share_queue_of(room);
 }
 
 static void first_announce(struct room_queue *queue)
@@ -119,7 +134,7 @@ static bool queue_pass(struct room *room)
     struct http_server *server = room->loop->server;
     struct room_queue *queue = queue_of(room);
     struct account *account = &queue->account;
-    const bool for_share = queue == &room->loop->rooms.for_share;
+    const bool for_share = account->budget != server->budget;
     const size_t bytes = within(account->budget, room->bytes);
 
     if (queue->waiting.next != &room->link || !account_has_turn(account, false)) {
@@ -129,7 +144,7 @@ static bool queue_pass(struct room *room)
     account->counted = 0; /* The room takes it over */
     if (!for_share) {
         budget_force(server->budget, room->bytes - bytes);
-        server->rooms.granted += room->bytes;
+        server->rooms.granted += room_small_bytes(server, room->bytes);
     }
     return true;
 }
@@ -141,8 +156,8 @@ static bool room_advance(struct room *room)
         if (room_waits(room)) {
             queue_leave(room);
         }
-        room->is_granted = room->sender == NULL || room->has_share;
-        room->has_share = room->sender != NULL;
+        room->is_granted = queue_of(room) == &room->loop->rooms.queues[ROOMS_FOR_BUDGET];
+        room->has_share = room->has_share || !room->is_granted;
     }
     if (room->is_granted && room->sender != NULL) {
         room->sender->granted_bytes += room->bytes;
@@ -174,8 +189,8 @@ void room_leave(struct room *room)
         queue_leave(room);
     }
     if (room->has_share) {
-        struct budget *bodies = room->loop->server->rooms.bodies;
-        budget_give(bodies, within(bodies, room->bytes));
+        struct budget *share = share_queue_of(room)->account.budget;
+        budget_give(share, within(share, room->bytes));
     }
     if (room->is_granted) {
         room_give(room->loop->server, room->bytes);
@@ -260,22 +275,25 @@ static struct room *overdue_find(struct room_queue *queue, uint64_t now_ms)
 
 bool rooms_wait(const struct loop *loop)
 {
-    const struct rooms *rooms = &loop->rooms;
-
-    return rooms->for_budget.waiting.next != &rooms->for_budget.waiting ||
-           rooms->for_share.waiting.next != &rooms->for_share.waiting;
+    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
+        if (loop->rooms.queues[i].account.wanted != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void rooms_turn(struct loop *loop)
 {
-    struct rooms *rooms = &loop->rooms;
+    struct room_queue *queues = loop->rooms.queues;
     const uint64_t now_ms = clock_now_ms();
     struct room *overdue;
 
-    while (queue_serve_one(&rooms->for_budget, now_ms) ||
-           queue_serve_one(&rooms->for_share, now_ms)) {
+    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
+        while (queue_serve_one(&queues[i], now_ms)) {
+        }
     }
-    while ((overdue = overdue_find(&rooms->for_budget, now_ms)) != NULL) {
+    while ((overdue = overdue_find(&queues[ROOMS_FOR_BUDGET], now_ms)) != NULL) {
         room_refuse(overdue);
     }
     h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
@@ -283,20 +301,31 @@ void rooms_turn(struct loop *loop)
 
 void rooms_end(struct loop *loop)
 {
-    while (rooms_wait(loop)) {
-        h2o_linklist_t *waiting = &loop->rooms.for_budget.waiting;
-        room_refuse(room_at(h2o_linklist_is_empty(waiting) ? loop->rooms.for_share.waiting.next
-                                                           : waiting->next));
+    for (size_t i = 0; rooms_wait(loop); i = (i + 1) % ROOMS_QUEUES) {
+        h2o_linklist_t *waiting = &loop->rooms.queues[i].waiting;
+        if (!h2o_linklist_is_empty(waiting)) {
+            room_refuse(room_at(waiting->next));
+        }
     }
     h2o_timeout__do_post_callback(loop->context.loop);
 }
 
 void rooms_open(struct loop *loop)
 {
-    loop->rooms = (struct rooms){.for_share.account.budget = loop->server->rooms.bodies,
-                                 .for_budget.account.budget = loop->server->budget};
-    h2o_linklist_init_anchor(&loop->rooms.for_share.waiting);
-    h2o_linklist_init_anchor(&loop->rooms.for_budget.waiting);
+    const struct http_server *server = loop->server;
+    struct budget *const budgets[ROOMS_QUEUES] = {[ROOMS_FOR_BUDGET] = server->budget,
+                                                  [ROOMS_FOR_BODIES] = server->rooms.bodies,
+                                                  [ROOMS_FOR_HISTORY] = server->rooms.history};
+
+    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
+        loop->rooms.queues[i].account = (struct account){.budget = budgets[i]};
+        h2o_linklist_init_anchor(&loop->rooms.queues[i].waiting);
+    }
+}
+
+static struct budget *share_new(size_t bytes)
+{
+    return budget_new(bytes > SHARE_BYTES_MIN ? bytes : SHARE_BYTES_MIN);
 }
 
 bool rooms_shared_open(struct http_server *server)
@@ -304,12 +333,14 @@ bool rooms_shared_open(struct http_server *server)
     const size_t most = server->options.buffers_bytes_max;
 
     server->budget = budget_new(most);
-    server->rooms.bodies = budget_new(most / 4 > BODIES_BYTES_MIN ? most / 4 : BODIES_BYTES_MIN);
-    return server->budget != NULL && server->rooms.bodies != NULL;
+    server->rooms.bodies = share_new(most / 4);
+    server->rooms.history = share_new(most / 8);
+    return server->budget != NULL && server->rooms.bodies != NULL && server->rooms.history != NULL;
 }
 
 void rooms_shared_close(struct http_server *server)
 {
+    budget_free(server->rooms.history);
     budget_free(server->rooms.bodies);
     budget_free(server->budget);
 }

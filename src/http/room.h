@@ -2,6 +2,7 @@
  * events. Without room the owner waits, and holds nothing meanwhile. Runs on the loop's thread.
  *
  * - Bodies together get a quarter of the budget, so that their requests can always go on.
+ * - Reads of the history get an eighth. One thread serves them, so that more of them would only wait there.
  * - An eighth of the budget is open to small things, even while a large request waits for all the rest.
  * - There is always room for one thing, if the budget holds little but open requests and bodies. */
 #ifndef TIERKV_HTTP_ROOM_H
@@ -20,12 +21,13 @@ struct loop;
 
 /* Part of a larger struct. Begins as zeros. */
 struct room {
-    /* Set these two before room_ask() */
+    /* Set these three before room_ask() */
     struct connection *sender; /* The room is for a body from this connection; else NULL */
-    bool is_patient;           /* request_timeout does not end the waiting */
+    bool is_for_history;
+    bool is_patient; /* request_timeout does not end the waiting */
 
     /* For room.c */
-    bool is_granted, has_share; /* Of the budget; of the bodies' share */
+    bool is_granted, has_share; /* Of the budget; of the share of its kind */
     struct loop *loop;
     size_t bytes;
     uint64_t until_ms;
@@ -55,6 +57,8 @@ bool room_take(struct http_server *server, size_t bytes);
 void room_force(struct http_server *server, size_t bytes);
 void room_give(struct http_server *server, size_t bytes);
 
+/* What a room of this size adds to `granted`: nothing, if it is large. */
+size_t room_small_bytes(const struct http_server *server, size_t bytes);
 /* The most that anybody should ask for. Two bodies of the largest size always fit. */
 size_t room_bytes_max(const struct http_server *server);
 
@@ -62,8 +66,8 @@ size_t room_bytes_max(const struct http_server *server);
 
 /* Any thread. */
 struct rooms_shared {
-    struct budget *bodies;   /* Their share. They count in the server's budget, too */
-    _Atomic size_t granted;  /* By this file */
+    struct budget *bodies, *history; /* Their shares. They count in the server's budget, too */
+    _Atomic size_t granted;          /* To small things */
     _Atomic size_t standing; /* In the budget, but waiting does not free it: open requests */
 };
 
@@ -73,8 +77,10 @@ struct room_queue {
     struct account account;
 };
 
+enum { ROOMS_FOR_BUDGET, ROOMS_FOR_BODIES, ROOMS_FOR_HISTORY, ROOMS_QUEUES };
+
 struct rooms {
-    struct room_queue for_share, for_budget;
+    struct room_queue queues[ROOMS_QUEUES];
 };
 
 /* Makes the server's budget, of buffers_bytes_max. False: out of memory. */

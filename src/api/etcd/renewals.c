@@ -5,11 +5,11 @@
 #include <string.h>
 
 #define RUNNING_MAX 256
-/* The ids that wait, of one stream and of all streams of a loop. Beyond either, the stream ends. */
+/* The ids that wait, of one stream and of all streams of the process. Beyond either, the stream ends. */
 #define STREAM_BYTES_MAX (1u << 20)
-#define LOOP_BYTES_MAX   (8u << 20)
+#define ALL_BYTES_MAX    (8u << 20)
 
-static _Thread_local size_t loop_bytes;
+static _Atomic size_t all_bytes;
 
 struct renewal {
     struct runner runner; /* First */
@@ -112,7 +112,7 @@ static int64_t waiting_take(struct renewals *renewals)
             text_add(&renewals->waiting, all.bytes + renewals->taken, all.n - renewals->taken);
         }
         renewals->taken = 0;
-        loop_bytes -= all.n - renewals->waiting.n;
+        all_bytes -= all.n - renewals->waiting.n;
         free(all.bytes);
     }
     return id;
@@ -141,12 +141,12 @@ void renewals_add(struct renewals *renewals, int64_t id)
     const size_t before = renewals->waiting.n;
 
     if (before - renewals->taken >= STREAM_BYTES_MAX ||
-        (before > 0 && loop_bytes >= LOOP_BYTES_MAX)) {
+        (before > 0 && all_bytes >= ALL_BYTES_MAX)) {
         stream_end(renewals, ETCD_BUSY);
         return;
     }
     text_add(&renewals->waiting, (const char *)&id, sizeof(id));
-    loop_bytes += renewals->waiting.n - before;
+    all_bytes += renewals->waiting.n - before;
     renewals_go_on(renewals);
 }
 
@@ -170,6 +170,6 @@ void renewals_close(struct renewals *renewals)
         next = link->next;
         renewal_free(H2O_STRUCT_FROM_MEMBER(struct renewal, link, link));
     }
-    loop_bytes -= renewals->waiting.n;
+    all_bytes -= renewals->waiting.n;
     free(renewals->waiting.bytes);
 }

@@ -15,7 +15,7 @@ static void the_parts_and_a_reserve_fit_into_any_memory_that_is_not_tiny(void **
 {
     for (uint64_t memory = 160 * MIB; memory < 100000 * MIB; memory += memory / 7) {
         struct memory_budget budget = {0};
-        assert_true(memory_budget_share(memory, WRITE_BYTES, &budget) <= memory);
+        assert_true(memory_budget_share(memory, WRITE_BYTES, 2, &budget) <= memory);
         assert_true(sum(&budget) + memory / 8 + 64 * MIB <= memory);
         assert_true(budget.operations.bytes >= WRITE_BYTES);
     }
@@ -24,21 +24,31 @@ static void the_parts_and_a_reserve_fit_into_any_memory_that_is_not_tiny(void **
 static void more_memory_is_for_the_hot_tier(void **state)
 {
     struct memory_budget small = {0}, large = {0};
-    memory_budget_share(4096 * MIB, WRITE_BYTES, &small);
-    memory_budget_share(8192 * MIB, WRITE_BYTES, &large);
+    memory_budget_share(4096 * MIB, WRITE_BYTES, 2, &small);
+    memory_budget_share(8192 * MIB, WRITE_BYTES, 2, &large);
     assert_int_equal(small.buffers.bytes, 256 * MIB);
     assert_int_equal(small.operations.bytes, 64 * MIB);
     assert_int_equal(small.log_cache.bytes, 16 * MIB);
     assert_int_equal(large.hot.bytes - small.hot.bytes, 4096 * MIB / 8 * 7);
 }
 
+static void only_the_hot_tier_pays_for_more_loops(void **state)
+{
+    struct memory_budget few = {0}, many = {0};
+    memory_budget_share(256 * MIB, WRITE_BYTES, 2, &few);
+    assert_true(memory_budget_share(256 * MIB, WRITE_BYTES, 16, &many) <= 256 * MIB);
+    assert_int_equal(few.buffers.bytes, 48 * MIB);
+    assert_int_equal(many.buffers.bytes, 48 * MIB);
+    assert_true(many.hot.bytes < few.hot.bytes);
+}
+
 static void parts_that_are_set_stay_and_what_they_need_is_told(void **state)
 {
     struct memory_budget budget = {.hot = {2048 * MIB, true}, .buffers = {100 * MIB, true}};
-    assert_true(memory_budget_share(1024 * MIB, WRITE_BYTES, &budget) > 2212 * MIB);
+    assert_true(memory_budget_share(1024 * MIB, WRITE_BYTES, 2, &budget) > 2212 * MIB);
     assert_int_equal(budget.hot.bytes, 2048 * MIB);
     assert_int_equal(budget.buffers.bytes, 100 * MIB);
-    assert_true(memory_budget_share(4096 * MIB, WRITE_BYTES, &budget) <= 4096 * MIB);
+    assert_true(memory_budget_share(4096 * MIB, WRITE_BYTES, 2, &budget) <= 4096 * MIB);
 }
 
 static void a_container_is_used_whole_and_a_machine_is_shared(void **state)
@@ -53,6 +63,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_parts_and_a_reserve_fit_into_any_memory_that_is_not_tiny),
         cmocka_unit_test(more_memory_is_for_the_hot_tier),
+        cmocka_unit_test(only_the_hot_tier_pays_for_more_loops),
         cmocka_unit_test(parts_that_are_set_stay_and_what_they_need_is_told),
         cmocka_unit_test(a_container_is_used_whole_and_a_machine_is_shared),
     };
