@@ -2,7 +2,8 @@
 #ifndef TIERKV_TESTS_FUZZ_FRONT_STREAMS_H
 #define TIERKV_TESTS_FUZZ_FRONT_STREAMS_H
 
-#include "api/etcd/watch_proto.h"
+#include "api/etcd/proto_read.h"
+#include "api/etcd/watches.h"
 #include "grpc/call.h"
 #include "http/websocket.h"
 
@@ -32,9 +33,10 @@ static void call_sent(struct grpc_call *call)
 static void call_message(struct grpc_call *call, const void *bytes, size_t n)
 {
     const char kind = n > 0 ? *(const char *)bytes : 's';
-    struct watch_request request;
+    struct etcd_watch_request request;
 
-    watch_proto_read(&(struct proto_reader){0}, (struct kv_bytes){bytes, n}, &request);
+    proto_read(&(struct proto_reader){0}, &etcd_watch_request, (struct kv_bytes){bytes, n},
+               &request);
     text_add(grpc_message_begin(call), bytes, n);
     if (kind == 'w' && call->method->unary) {
         return; /* The message stays unfinished */

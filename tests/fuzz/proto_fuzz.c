@@ -110,12 +110,12 @@ static bool read_and_write(enum etcd_auth_verb verb, struct kv_bytes message, st
     struct arena arena = {0};
     struct proto_reader reader = {.arena = &arena};
     struct kv_branch txn = {0};
-    struct etcd_auth auth = {.verb = verb};
+    struct etcd_auth auth = {0};
 
     if (verb == AUTH_VERBS_N) {
-        proto_read_txn(&reader, message, &txn);
+        proto_read(&reader, &etcd_txn_request, message, &txn);
     } else {
-        proto_read_auth(&reader, message, &auth);
+        proto_read(&reader, &etcd_auth_requests[verb], message, &auth);
     }
     if (reader.code == 0) {
         txn_write(ret_text, &txn);

@@ -4,55 +4,11 @@
  * borrows, since the client may go away before. */
 #include "api/etcd/cluster.h"
 
+#include "security/tls/tls.h"
+
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-void cluster_state(struct loop *loop, struct cluster_state *ret_state)
-{
-    struct tiers *tiers = loop->server->options.tiers;
-    struct tiers_position position;
-    struct tiers_stats stats;
-
-    replica_status(loop->server->options.replica, &ret_state->replica);
-    tiers_position_applied(tiers, &position);
-    tiers_stats(tiers, &stats);
-    ret_state->header = etcd_header_of(loop, position.revision);
-    ret_state->db_bytes = stats.warm_used_bytes + stats.warm_free_bytes + stats.cold_bytes;
-    ret_state->db_bytes_in_use = stats.warm_used_bytes + stats.cold_live_bytes;
-    ret_state->hash = (uint32_t)(position.state_hash ^ position.state_hash >> 32);
-}
-
-const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision)
-{
-    if (revision <= 0 || (uint64_t)revision == state->header.revision) {
-        return NULL;
-    }
-    if ((uint64_t)revision > state->header.revision) {
-        return etcd_error_text(ETCD_FUTURE_REVISION);
-    }
-    return revision <= cluster_compacted()
-               ? etcd_error_text(ETCD_COMPACTED)
-               : "only the present revision has a hash: ask for revision 0";
-}
-
-int64_t cluster_compacted(void)
-{
-    const uint64_t floor = etcd_call_floor();
-
-    return floor > 0 ? (int64_t)floor : -1;
-}
-
-void cluster_members(const struct kv_call *call, struct replica_status *ret_status)
-{
-    replica_status(call->replica, ret_status);
-}
-
-const char *cluster_scheme(const struct kv_call *call, enum tls_side side)
-{
-    return tls_mode(((const struct runner *)call)->loop->server->options.tls, side) == TLS_REQUIRED
-               ? "https://"
-               : "http://";
-}
 
 static const struct replica_member *member_of(const struct replica_status *status, uint64_t id)
 {
@@ -64,14 +20,74 @@ static const struct replica_member *member_of(const struct replica_status *statu
     return NULL;
 }
 
-bool cluster_is_learner(const struct cluster_state *state)
+void cluster_state(struct loop *loop, struct cluster_state *ret_state)
 {
-    const struct replica_member *member = member_of(&state->replica, state->header.member_id);
+    struct tiers *tiers = loop->server->options.tiers;
+    const uint64_t floor = etcd_call_floor();
+    struct tiers_position position;
+    struct tiers_stats stats;
 
-    return member != NULL && member->role != REPLICA_MEMBER_VOTER;
+    replica_status(loop->server->options.replica, &ret_state->replica);
+    tiers_position_applied(tiers, &position);
+    tiers_stats(tiers, &stats);
+    ret_state->header = etcd_header_of(loop, position.revision);
+    ret_state->db_bytes = stats.warm_used_bytes + stats.warm_free_bytes + stats.cold_bytes;
+    ret_state->db_bytes_in_use = stats.warm_used_bytes + stats.cold_live_bytes;
+    ret_state->hash = (uint32_t)(position.state_hash ^ position.state_hash >> 32);
+    ret_state->version = ETCD_VERSION;
+    ret_state->error = ret_state->replica.leader_id == 0 ? etcd_error_text(ETCD_NO_LEADER) : NULL;
+    ret_state->compacted = floor > 0 ? (int64_t)floor : -1;
+    ret_state->alarm = ret_state->replica.no_space;
+    const struct replica_member *self = member_of(&ret_state->replica, ret_state->header.member_id);
+    ret_state->is_learner = self != NULL && self->role != REPLICA_MEMBER_VOTER;
+}
+
+const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision)
+{
+    if (revision <= 0 || (uint64_t)revision == state->header.revision) {
+        return NULL;
+    }
+    if ((uint64_t)revision > state->header.revision) {
+        return etcd_error_text(ETCD_FUTURE_REVISION);
+    }
+    return revision <= state->compacted
+               ? etcd_error_text(ETCD_COMPACTED)
+               : "only the present revision has a hash: ask for revision 0";
 }
 
 /* ---- The list ---- */
+
+/* The scheme is https if this node requires TLS. */
+static struct kv_bytes url_make(const struct kv_call *call, enum tls_side side, const char *address,
+                                char *url, size_t size)
+{
+    const struct loop *loop = ((const struct runner *)call)->loop;
+
+    snprintf(url, size, "%s://%s",
+             tls_mode(loop->server->options.tls, side) == TLS_REQUIRED ? "https" : "http", address);
+    return (struct kv_bytes){url, strlen(url)};
+}
+
+void cluster_members(const struct kv_call *call, struct cluster_members *ret_members)
+{
+    replica_status(call->replica, &ret_members->status);
+    ret_members->members = ret_members->room;
+    ret_members->n = ret_members->status.n_members;
+    for (size_t i = 0; i < ret_members->n; i++) {
+        const struct replica_member *from = &ret_members->status.members[i];
+        struct cluster_member *to = &ret_members->room[i];
+        const bool has_rpc = from->etcd_address[0] != '\0';
+        to->id = from->raft_id;
+        to->name = from->name;
+        to->peer_url =
+            url_make(call, TLS_PEERS, from->raft_address, to->urls[0], sizeof(to->urls[0]));
+        to->json_url =
+            url_make(call, TLS_CLIENTS, has_rpc ? from->etcd_address : from->http_address,
+                     to->urls[1], sizeof(to->urls[1]));
+        to->rpc_url = has_rpc ? to->json_url : (struct kv_bytes){0};
+        to->is_learner = from->role != REPLICA_MEMBER_VOTER;
+    }
+}
 
 static enum kv_step listed(struct kv_call *call)
 {
@@ -143,7 +159,7 @@ static enum kv_step change_begin(struct kv_call *call)
     const struct member_change *change = call->context;
     struct replica_status status;
 
-    cluster_members(call, &status);
+    replica_status(call->replica, &status);
     const struct replica_member *member = member_of(&status, change->id);
     const enum etcd_error error = change_check(&status, member, change->type);
     if (error != ETCD_OK && status.role == REPLICA_LEADER && !call->is_confirmed) {

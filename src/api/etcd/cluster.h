@@ -4,7 +4,6 @@
 #define TIERKV_API_ETCD_CLUSTER_H
 
 #include "api/etcd/call.h"
-#include "security/tls/tls.h"
 
 /* Clients choose the paths and forms of their requests by the version: three plain numbers. Kubernetes asks
  * watches for their progress only from 3.5.13 on. */
@@ -13,24 +12,39 @@
 
 struct cluster_state {
     struct etcd_header header;
+    const char *version;
+    const char *error; /* NULL: none */
     uint64_t db_bytes, db_bytes_in_use;
-    uint32_t hash; /* Equal on members that have applied the same */
+    uint32_t hash;     /* Equal on members that have applied the same */
+    int64_t compacted; /* The revision of the last compaction; -1: there was none */
+    unsigned alarm;    /* 1: the disk is full */
+    bool is_learner;
+    uint64_t health; /* Not set by cluster_state() */
     struct replica_status replica;
 };
 
+struct cluster_member {
+    uint64_t id;
+    const char *name;
+    struct kv_bytes peer_url, json_url;
+    struct kv_bytes rpc_url; /* Empty: it serves no gRPC */
+    bool is_learner;
+    char urls[2][sizeof("https://") + sizeof(((struct replica_member *)0)->http_address)];
+};
+
+/* It points into itself. */
+struct cluster_members {
+    const struct cluster_member *members;
+    size_t n;
+    struct cluster_member room[REPLICA_MEMBERS_MAX];
+    struct replica_status status;
+};
+
 void cluster_state(struct loop *loop, struct cluster_state *ret_state);
-/* The members, for the answer to one of the calls below. */
-void cluster_members(const struct kv_call *call, struct replica_status *ret_status);
-/* What their URLs begin with: "https://" if this node requires TLS, else "http://". */
-const char *cluster_scheme(const struct kv_call *call, enum tls_side side);
-bool cluster_is_learner(const struct cluster_state *state);
+/* For the answer to one of the calls below. */
+void cluster_members(const struct kv_call *call, struct cluster_members *ret_members);
 /* Why there is no hash of that revision, for the code 11; NULL: there is one. 0 is the present. */
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision);
-/* The revision of the last compaction; -1: there was none. */
-int64_t cluster_compacted(void);
-
-/* Alarms follow the disk's free space. For the code 12. */
-#define CLUSTER_ALARM_REFUSAL "alarms cannot be raised by a client"
 
 /* These begin a call that has a runner. */
 void cluster_list(struct kv_call *call, bool linearizable);

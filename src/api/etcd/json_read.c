@@ -107,14 +107,10 @@ const json_t *json_member(const json_t *object, const char *name)
     return json_is_null(value) ? NULL : value;
 }
 
-int64_t json_read_number(struct json_reader *reader, const json_t *object, const char *name)
+static int64_t number_read(struct json_reader *reader, const json_t *value, const char *name)
 {
-    const json_t *value = json_member(object, name);
     char *end;
 
-    if (value == NULL) {
-        return 0;
-    }
     if (json_is_integer(value)) {
         return json_integer_value(value);
     }
@@ -136,27 +132,21 @@ int64_t json_read_number(struct json_reader *reader, const json_t *object, const
     return 0;
 }
 
-bool json_read_flag(struct json_reader *reader, const json_t *object, const char *name)
+static bool bool_read(struct json_reader *reader, const json_t *value, const char *name)
 {
-    const json_t *value = json_member(object, name);
-
-    if (value != NULL && !json_is_boolean(value)) {
+    if (!json_is_boolean(value)) {
         json_fault(reader, "json: cannot unmarshal the value of \"%s\" into Go value of type bool",
                    name);
     }
     return json_is_true(value);
 }
 
-struct kv_bytes json_read_bytes(struct json_reader *reader, const json_t *object, const char *name)
+static struct kv_bytes bytes_read(struct json_reader *reader, const json_t *value, const char *name)
 {
     static const char alphabet[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_=\r\n";
-    const json_t *value = json_member(object, name);
     struct kv_bytes bytes = {0};
 
-    if (value == NULL) {
-        return bytes;
-    }
     if (!json_is_string(value)) {
         json_fault(reader,
                    "json: cannot unmarshal the value of \"%s\" into Go value of type []uint8",
@@ -174,11 +164,9 @@ struct kv_bytes json_read_bytes(struct json_reader *reader, const json_t *object
     return bytes;
 }
 
-struct kv_bytes json_read_text(struct json_reader *reader, const json_t *object, const char *name)
+static struct kv_bytes text_read(struct json_reader *reader, const json_t *value, const char *name)
 {
-    const json_t *value = json_member(object, name);
-
-    if (value != NULL && !json_is_string(value)) {
+    if (!json_is_string(value)) {
         json_fault(reader,
                    "json: cannot unmarshal the value of \"%s\" into Go value of type string", name);
     }
@@ -193,171 +181,164 @@ struct kv_bytes json_read_text(struct json_reader *reader, const json_t *object,
     return (struct kv_bytes){text, text != NULL ? json_string_length(value) : 0};
 }
 
-int json_read_enum(struct json_reader *reader, const json_t *object, const char *member,
-                   const char *const *names, int n)
+/* By its name or its integer. -1: the enum has no such value. */
+static int enum_find(const struct etcd_enum *values, const json_t *value)
 {
-    const json_t *value = json_member(object, member);
-
-    if (json_is_string(value)) {
-        for (int i = 0; i < n; i++) {
-            if (strcmp(json_string_value(value), names[i]) == 0) {
-                return i;
-            }
+    for (int i = 0; values->names[i] != NULL; i++) {
+        if (json_is_string(value) ? strcmp(json_string_value(value), values->names[i]) == 0
+                                  : json_is_integer(value) && json_integer_value(value) == i) {
+            return i;
         }
-        json_fault(reader, "unknown value \"%.40s\" for enum %s", json_string_value(value), member);
+    }
+    return -1;
+}
+
+static void enum_refuse(struct json_reader *reader, const json_t *value, const char *name)
+{
+    json_fault(reader, "unknown value \"%.40s\" for enum %s",
+               json_is_string(value) ? json_string_value(value) : "", name);
+}
+
+static unsigned enum_read(struct json_reader *reader, const json_t *value,
+                          const struct etcd_field *field)
+{
+    const int found = enum_find(field->values, value);
+
+    if (found >= 0 || field->values->error == ETCD_OK) {
+        return found >= 0 ? (unsigned)found : 0;
+    }
+    if (json_is_string(value)) {
+        enum_refuse(reader, value, field->name);
         return 0;
     }
-    int64_t number = json_read_number(reader, object, member);
-    if (number < 0 || number >= n) {
-        json_fault(reader, "unknown value %" PRId64 " for enum %s", number, member);
+    const int64_t number = number_read(reader, value, field->name);
+    if (number < 0 || number >= etcd_enum_n(field->values)) {
+        json_fault(reader, "unknown value %" PRId64 " for enum %s", number, field->name);
         return 0;
     }
-    return (int)number;
+    return (unsigned)number;
 }
 
-#define ENUM_READ(reader, object, member, names)                                                   \
-    json_read_enum(reader, object, member, names, (int)(sizeof(names) / sizeof((names)[0])))
-
-/* ---- Requests ---- */
-
-void json_read_range(struct json_reader *reader, const json_t *object, struct kv_range *ret_range)
+static void flags_read(struct json_reader *reader, const json_t *list,
+                       const struct etcd_field *field, bool *flags)
 {
-    static const char *const orders[] = {"NONE", "ASCEND", "DESCEND"};
-    static const char *const targets[] = {"KEY", "VERSION", "CREATE", "MOD", "VALUE"};
-
-    *ret_range = (struct kv_range){
-        .key = json_read_bytes(reader, object, "key"),
-        .range_end = json_read_bytes(reader, object, "range_end"),
-        .limit = json_read_number(reader, object, "limit"),
-        .revision = json_read_number(reader, object, "revision"),
-        .sort_order = (enum kv_sort_order)ENUM_READ(reader, object, "sort_order", orders),
-        .sort_target = (enum kv_sort_target)ENUM_READ(reader, object, "sort_target", targets),
-        .serializable = json_read_flag(reader, object, "serializable"),
-        .keys_only = json_read_flag(reader, object, "keys_only"),
-        .count_only = json_read_flag(reader, object, "count_only"),
-        .min_mod_revision = json_read_number(reader, object, "min_mod_revision"),
-        .max_mod_revision = json_read_number(reader, object, "max_mod_revision"),
-        .min_create_revision = json_read_number(reader, object, "min_create_revision"),
-        .max_create_revision = json_read_number(reader, object, "max_create_revision")};
-}
-
-void json_read_put(struct json_reader *reader, const json_t *object, struct kv_put *ret_put)
-{
-    *ret_put = (struct kv_put){.key = json_read_bytes(reader, object, "key"),
-                               .value = json_read_bytes(reader, object, "value"),
-                               .lease = json_read_number(reader, object, "lease"),
-                               .prev_kv = json_read_flag(reader, object, "prev_kv"),
-                               .ignore_value = json_read_flag(reader, object, "ignore_value"),
-                               .ignore_lease = json_read_flag(reader, object, "ignore_lease")};
-}
-
-void json_read_delete_range(struct json_reader *reader, const json_t *object,
-                            struct kv_delete *ret_delete_range)
-{
-    *ret_delete_range =
-        (struct kv_delete){.key = json_read_bytes(reader, object, "key"),
-                           .range_end = json_read_bytes(reader, object, "range_end"),
-                           .prev_kv = json_read_flag(reader, object, "prev_kv")};
-}
-
-static void compare_read(struct json_reader *reader, const json_t *object,
-                         struct kv_compare *ret_compare)
-{
-    static const char *const results[] = {"EQUAL", "GREATER", "LESS", "NOT_EQUAL"};
-    static const char *const targets[] = {"VERSION", "CREATE", "MOD", "VALUE", "LEASE"};
-    static const char *const members[] = {"version", "create_revision", "mod_revision", "value",
-                                          "lease"};
-
-    *ret_compare = (struct kv_compare){
-        .result = (enum kv_compare_result)ENUM_READ(reader, object, "result", results),
-        .target = (enum kv_compare_target)ENUM_READ(reader, object, "target", targets),
-        .key = json_read_bytes(reader, object, "key"),
-        .range_end = json_read_bytes(reader, object, "range_end")};
-    if (ret_compare->target == KV_COMPARE_VALUE) {
-        ret_compare->value = json_read_bytes(reader, object, "value");
-    } else {
-        ret_compare->number = json_read_number(reader, object, members[ret_compare->target]);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const int found = enum_find(field->values, json_array_get(list, i));
+        if (found >= 0) {
+            flags[found] = true;
+        } else {
+            enum_refuse(reader, json_array_get(list, i), field->name);
+        }
     }
 }
 
-static void op_read(struct json_reader *reader, const json_t *object, struct kv_op *ret_op)
-{
-    const json_t *put = json_member(object, "request_put");
-    const json_t *range = json_member(object, "request_range");
-    const json_t *delete_range = json_member(object, "request_delete_range");
-    const json_t *txn = json_member(object, "request_txn");
+/* ---- Messages ---- */
 
-    if (json_is_object(put)) {
-        ret_op->type = KV_PUT;
-        json_read_put(reader, put, &ret_op->put);
-    } else if (json_is_object(range)) {
-        ret_op->type = KV_RANGE;
-        json_read_range(reader, range, &ret_op->range);
-    } else if (json_is_object(delete_range)) {
-        ret_op->type = KV_DELETE;
-        json_read_delete_range(reader, delete_range, &ret_op->delete_range);
-    } else if (json_is_object(txn) && reader->depth == ETCD_DEPTH_MAX) {
-        json_fault(reader, "%s", etcd_error_text(ETCD_NESTED));
-    } else if (json_is_object(txn)) {
-        ret_op->type = KV_BRANCH;
-        reader->depth++;
-        json_read_txn(reader, txn, &ret_op->txn);
-        reader->depth--;
-    } else {
+static void fields_read(struct json_reader *reader, const struct etcd_message *type,
+                        const json_t *json, char *object);
+
+static void list_read(struct json_reader *reader, const json_t *list,
+                      const struct etcd_field *field, char *object)
+{
+    const size_t n = json_array_size(list), size = field->message->size;
+
+    if (!json_is_array(list)) {
+        json_fault(reader, "json: cannot unmarshal the value of \"%s\" into a list", field->name);
+        return;
+    }
+    reader->n_items += n;
+    if (reader->n_items > 3 * COMMAND_OPS_MAX) {
+        json_fault(reader, "%s", etcd_error_text(ETCD_TOO_MANY_OPS));
+        return;
+    }
+    char *items = arena_take_zeros(reader->arena, n, size);
+    if (items == NULL) {
+        json_fault(reader, "out of memory");
+        return;
+    }
+    memcpy(object + field->offset, &items, sizeof(items));
+    *(size_t *)(object + field->second) = n;
+    for (size_t i = 0; i < n && reader->code == 0; i++) {
+        fields_read(reader, field->message, json_array_get(list, i), items + i * size);
+    }
+}
+
+static void field_read(struct json_reader *reader, const json_t *json,
+                       const struct etcd_field *field, char *object)
+{
+    void *value = object + field->offset;
+
+    if (field->form == FORM_MARKED) {
+        *(bool *)(object + field->second) = true;
+    }
+    if (field->form == FORM_LIST) {
+        list_read(reader, json, field, object);
+    } else if (field->kind == FIELD_BYTES) {
+        *(struct kv_bytes *)value = bytes_read(reader, json, field->name);
+    } else if (field->kind == FIELD_TEXT) {
+        *(struct kv_bytes *)value = text_read(reader, json, field->name);
+    } else if (field->kind == FIELD_INT64) {
+        *(int64_t *)value = number_read(reader, json, field->name);
+    } else if (field->kind == FIELD_BOOL) {
+        *(bool *)value = bool_read(reader, json, field->name);
+    } else if (field->kind == FIELD_ENUM) {
+        *(unsigned *)value = enum_read(reader, json, field);
+    } else if (field->kind == FIELD_FLAGS) {
+        flags_read(reader, json, field, value);
+    } else if (field->message != NULL) {
+        fields_read(reader, field->message, json, value);
+    }
+}
+
+/* Unless the choice is given, the first field of the oneof that is an object counts. */
+static void choice_read(struct json_reader *reader, const struct etcd_message *type,
+                        const json_t *json, char *object)
+{
+    for (size_t i = 0; i < type->n; i++) {
+        const struct etcd_field *field = &type->fields[i];
+        const bool is_given = type->choice.rule == CHOICE_GIVEN;
+        if (field->form != FORM_CHOICE ||
+            (is_given && field->number != etcd_chosen(type, object))) {
+            continue;
+        }
+        const json_t *value = json_member(json, field->name);
+        if (is_given ? value != NULL : json_is_object(value)) {
+            *(unsigned *)(object + type->choice.offset) = field->number - type->choice.first;
+            field_read(reader, value, field, object);
+            return;
+        }
+    }
+    if (type->choice.rule == CHOICE_REQUIRED) {
         json_fault(reader, "an operation of the transaction has no request");
     }
 }
 
-/* An array with zeros for as many items as the member has. NULL: none. */
-static void *items_make(struct json_reader *reader, const json_t *object, const char *name,
-                        size_t size, const json_t **ret_list, size_t *ret_n)
+static void fields_read(struct json_reader *reader, const struct etcd_message *type,
+                        const json_t *json, char *object)
 {
-    const json_t *list = json_member(object, name);
-    void *items;
-
-    *ret_list = list;
-    *ret_n = 0;
-    if (list == NULL) {
-        return NULL;
+    if (type->is_txn && reader->depth > ETCD_DEPTH_MAX) {
+        json_fault(reader, "%s", etcd_error_text(ETCD_NESTED));
     }
-    if (!json_is_array(list)) {
-        json_fault(reader, "json: cannot unmarshal the value of \"%s\" into a list", name);
-        return NULL;
+    reader->depth += type->is_txn;
+    for (size_t i = 0; i < type->n && reader->code == 0; i++) {
+        const struct etcd_field *field = &type->fields[i];
+        const json_t *value = field->name != NULL && field->form != FORM_CHOICE
+                                  ? json_member(json, field->name)
+                                  : NULL;
+        if (value != NULL) {
+            field_read(reader, value, field, object);
+        }
     }
-    reader->n_items += json_array_size(list);
-    if (reader->n_items > 3 * COMMAND_OPS_MAX) {
-        json_fault(reader, "%s", etcd_error_text(ETCD_TOO_MANY_OPS));
-        return NULL;
-    }
-    items = arena_take_zeros(reader->arena, json_array_size(list), size);
-    if (items == NULL) {
-        json_fault(reader, "out of memory");
-        return NULL;
-    }
-    *ret_n = json_array_size(list);
-    return items;
-}
-
-static void ops_read(struct json_reader *reader, const json_t *object, const char *name,
-                     struct kv_ops *ret_ops)
-{
-    const json_t *list;
-
-    ret_ops->ops = items_make(reader, object, name, sizeof(*ret_ops->ops), &list, &ret_ops->n);
-    for (size_t i = 0; i < ret_ops->n && reader->code == 0; i++) {
-        op_read(reader, json_array_get(list, i), &ret_ops->ops[i]);
+    reader->depth -= type->is_txn;
+    if (type->choice.rule != CHOICE_NONE) {
+        choice_read(reader, type, json, object);
     }
 }
 
-void json_read_txn(struct json_reader *reader, const json_t *object, struct kv_branch *ret_txn)
+void json_read(struct json_reader *reader, const struct etcd_message *type, const json_t *json,
+               void *ret_object)
 {
-    const json_t *list;
-
-    ret_txn->compares = items_make(reader, object, "compare", sizeof(*ret_txn->compares), &list,
-                                   &ret_txn->n_compares);
-    for (size_t i = 0; i < ret_txn->n_compares && reader->code == 0; i++) {
-        compare_read(reader, json_array_get(list, i), &ret_txn->compares[i]);
+    if (type != NULL) {
+        fields_read(reader, type, json, memset(ret_object, 0, type->size));
     }
-    ops_read(reader, object, "success", &ret_txn->success);
-    ops_read(reader, object, "failure", &ret_txn->failure);
 }

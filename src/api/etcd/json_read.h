@@ -3,15 +3,14 @@
 #ifndef TIERKV_API_ETCD_JSON_READ_H
 #define TIERKV_API_ETCD_JSON_READ_H
 
-#include "api/etcd/message.h"
-#include "kv/arena.h"
+#include "api/etcd/schema.h"
 
 #include <jansson.h>
 
 /* Begins with the arena that gets the bytes. After the first fault nothing more is read. */
 struct json_reader {
     struct arena *arena;
-    unsigned depth; /* Of the transaction that is being read */
+    unsigned depth; /* Transactions that are being read */
     size_t n_items; /* Compares and operations of all transactions so far */
     int code;       /* gRPC's code of the fault; 0: there is none */
     char fault[160];
@@ -22,20 +21,9 @@ struct json_reader {
 json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, size_t *ret_used);
 /* The value of a member by its name in snake_case. NULL: there is none, or it is null. */
 const json_t *json_member(const json_t *object, const char *name);
-/* 0, false or nothing if there is no such member. */
-int64_t json_read_number(struct json_reader *reader, const json_t *object, const char *name);
-bool json_read_flag(struct json_reader *reader, const json_t *object, const char *name);
-struct kv_bytes json_read_bytes(struct json_reader *reader, const json_t *object, const char *name);
-struct kv_bytes json_read_text(struct json_reader *reader, const json_t *object, const char *name);
-/* Takes one of the n names, or its number. */
-int json_read_enum(struct json_reader *reader, const json_t *object, const char *member,
-                   const char *const *names, int n);
-
-void json_read_range(struct json_reader *reader, const json_t *object, struct kv_range *ret_range);
-void json_read_put(struct json_reader *reader, const json_t *object, struct kv_put *ret_put);
-void json_read_delete_range(struct json_reader *reader, const json_t *object,
-                            struct kv_delete *ret_delete_range);
-void json_read_txn(struct json_reader *reader, const json_t *object, struct kv_branch *ret_txn);
+/* Fills in the struct of the message. A NULL type reads nothing. */
+void json_read(struct json_reader *reader, const struct etcd_message *type, const json_t *json,
+               void *ret_object);
 
 /* Notes a fault with code 3. */
 void json_fault(struct json_reader *reader, const char *format, ...)

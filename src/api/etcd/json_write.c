@@ -1,202 +1,130 @@
 /* See json_write.h. */
 #include "api/etcd/json_write.h"
 
-#define H2O_USE_LIBUV 0
-#include <h2o.h>
-
 #include "base/utf8.h"
 #include "http/respond.h"
 #include "json/text.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #define MESSAGE_BYTES_MAX 255
 
-static void name_write(struct text *text, const char *name)
+static void number_write(struct text *text, const char *name, uint64_t number, bool is_signed)
 {
-    text_add_string(text, ",\"");
-    text_add_string(text, name);
-    text_add_string(text, "\":");
-}
+    char quoted[JSON_NUMBER_BYTES + 3], *end = quoted;
 
-void json_write_number(struct text *text, const char *name, uint64_t number)
-{
-    char digits[JSON_NUMBER_BYTES + 4];
-
-    if (number == 0) {
-        return;
+    *end++ = '"';
+    if (is_signed && number > INT64_MAX) {
+        *end++ = '-';
+        number = -number;
     }
-    name_write(text, name);
-    int n = snprintf(digits, sizeof(digits), "\"%" PRIu64 "\"", number);
-    text_add(text, digits, (size_t)n);
+    end = json_number_write(end, number);
+    *end++ = '"';
+    json_put_raw(text, name, quoted, (size_t)(end - quoted));
 }
 
-void json_write_signed(struct text *text, const char *name, int64_t number)
+static void nonzero_write(struct text *text, const char *name, uint64_t number)
 {
-    char digits[JSON_NUMBER_BYTES + 4];
-
     if (number != 0) {
-        name_write(text, name);
-        text_add(text, digits, (size_t)snprintf(digits, sizeof(digits), "\"%" PRId64 "\"", number));
+        number_write(text, name, number, false);
     }
 }
 
-void json_write_flag(struct text *text, const char *name, bool flag)
+void json_write_header(struct text *text, const char *name, const struct etcd_header *header)
 {
-    if (flag) {
-        name_write(text, name);
-        text_add_string(text, "true");
+    json_object_begin(text, name);
+    json_object_begin(text, "header");
+    number_write(text, "cluster_id", header->cluster_id, false);
+    nonzero_write(text, "member_id", header->member_id);
+    nonzero_write(text, "revision", header->revision);
+    nonzero_write(text, "raft_term", header->raft_term);
+    json_object_end(text);
+}
+
+/* ---- Keys ---- */
+
+void json_write_kv(struct text *text, const char *name, const struct kv_row *kv)
+{
+    json_object_begin(text, name);
+    json_put_base64(text, "key", kv->key.at, kv->key.n);
+    nonzero_write(text, "create_revision", kv->create_revision);
+    nonzero_write(text, "mod_revision", kv->mod_revision);
+    nonzero_write(text, "version", kv->version);
+    if (kv->value.n > 0) {
+        json_put_base64(text, "value", kv->value.at, kv->value.n);
     }
-}
-
-static void base64_write(struct text *text, struct kv_bytes bytes)
-{
-    char *out = text_room(text, (bytes.n + 2) / 3 * 4 + 3); /* The encoder adds a NUL */
-
-    if (out != NULL) {
-        *out = '"';
-        size_t n = h2o_base64_encode(out + 1, bytes.at, bytes.n, 0);
-        out[n + 1] = '"';
-        text->n += n + 2;
+    if (kv->claims.lease != 0) {
+        number_write(text, "lease", kv->claims.lease, true);
     }
-}
-
-void json_write_bytes(struct text *text, const char *name, struct kv_bytes bytes)
-{
-    if (bytes.n > 0) {
-        name_write(text, name);
-        base64_write(text, bytes);
-    }
-}
-
-void json_write_list(struct text *text, const char *name, const struct kv_bytes *items, size_t n)
-{
-    if (n == 0) {
-        return;
-    }
-    name_write(text, name);
-    for (size_t i = 0; i < n; i++) {
-        text_add_string(text, i == 0 ? "[" : ",");
-        base64_write(text, items[i]);
-    }
-    text_add_string(text, "]");
-}
-
-void json_write_object_begin(struct text *text, const char *name, uint64_t number)
-{
-    char part[80];
-
-    snprintf(part, sizeof(part), "{\"%s\":\"%" PRIu64 "\"", name, number);
-    text_add_string(text, part);
-}
-
-void json_write_object(struct text *text, const char *name, int64_t number)
-{
-    char part[80];
-
-    snprintf(part, sizeof(part), "{\"%s\":\"%" PRId64 "\"}", name, number);
-    text_add_string(text, part);
-}
-
-void json_write_header(struct text *text, const struct etcd_header *header)
-{
-    char part[64];
-
-    snprintf(part, sizeof(part), "{\"header\":{\"cluster_id\":\"%" PRIu64 "\"", header->cluster_id);
-    text_add_string(text, part);
-    json_write_number(text, "member_id", header->member_id);
-    json_write_number(text, "revision", header->revision);
-    json_write_number(text, "raft_term", header->raft_term);
-    text_add_string(text, "}");
-}
-
-void json_write_kv(struct text *text, const struct kv_row *kv)
-{
-    text_add_string(text, "{\"key\":");
-    base64_write(text, kv->key);
-    json_write_number(text, "create_revision", kv->create_revision);
-    json_write_number(text, "mod_revision", kv->mod_revision);
-    json_write_number(text, "version", kv->version);
-    json_write_bytes(text, "value", kv->value);
-    json_write_signed(text, "lease", (int64_t)kv->claims.lease);
-    text_add_string(text, "}");
-}
-
-static void kvs_write(struct text *text, const char *name, const struct kv_rows *kvs)
-{
-    if (kvs->n == 0) {
-        return;
-    }
-    name_write(text, name);
-    for (size_t i = 0; i < kvs->n; i++) {
-        text_add_string(text, i == 0 ? "[" : ",");
-        json_write_kv(text, &kvs->rows[i]);
-    }
-    text_add_string(text, "]");
+    json_object_end(text);
 }
 
 void json_write_listed(struct text *text, const struct kv_row *row, bool is_first)
 {
-    text_add_string(text, is_first ? ",\"kvs\":[" : ",");
-    json_write_kv(text, row);
-}
-
-void json_write_range_end(struct text *text, const struct kv_result *answer)
-{
-    json_write_flag(text, "more", answer->more);
-    json_write_number(text, "count", answer->count);
-}
-
-void json_write_op(struct text *text, const struct kv_result *answer)
-{
-    switch (answer->type) {
-    case KV_RANGE:
-        kvs_write(text, "kvs", &answer->kvs);
-        json_write_range_end(text, answer);
-        break;
-    case KV_PUT:
-        if (answer->kvs.n > 0) {
-            name_write(text, "prev_kv");
-            json_write_kv(text, &answer->kvs.rows[0]);
-        }
-        break;
-    case KV_DELETE:
-        json_write_number(text, "deleted", answer->count);
-        kvs_write(text, "prev_kvs", &answer->kvs);
-        break;
-    case KV_BRANCH:
-        json_write_txn(text, answer->succeeded, answer->answers, answer->n_answers);
-        break;
+    text_add(text, ",", 1);
+    if (is_first) {
+        json_array_begin(text, "kvs");
     }
+    json_write_kv(text, NULL, row);
 }
 
-void json_write_txn(struct text *text, bool succeeded, const struct kv_result *answers, size_t n)
-{
-    static const char *const names[] = {[KV_RANGE] = "response_range",
-                                        [KV_PUT] = "response_put",
-                                        [KV_DELETE] = "response_delete_range",
-                                        [KV_BRANCH] = "response_txn"};
+/* ---- Messages ---- */
 
-    json_write_flag(text, "succeeded", succeeded);
-    if (n == 0) {
-        return;
-    }
-    name_write(text, "responses");
-    for (size_t i = 0; i < n; i++) {
-        text_add_string(text, i == 0 ? "[{\"" : ",{\"");
-        text_add_string(text, names[answers[i].type]);
-        text_add_string(text, "\":{\"header\":");
-        if (answers[i].revision != 0) {
-            json_write_object(text, "revision", (int64_t)answers[i].revision);
+static void value_write(struct text *text, const char *name, const struct etcd_field *field,
+                        const void *value)
+{
+    if (field->kind == FIELD_MESSAGE) {
+        json_object_begin(text, name);
+        json_write(text, field->message, value);
+        json_object_end(text);
+    } else if (field->kind == FIELD_ROW) {
+        json_write_kv(text, name, value);
+    } else if (field->kind >= FIELD_BYTES) {
+        const struct kv_bytes bytes = etcd_bytes_of(field, value);
+        if (field->kind == FIELD_BYTES) {
+            json_put_base64(text, name, bytes.at, bytes.n);
         } else {
-            text_add_string(text, "{}");
+            json_put_stringn(text, name, bytes.at, bytes.n);
         }
-        json_write_op(text, &answers[i]);
-        text_add_string(text, "}}");
+    } else if (field->kind == FIELD_ENUM) {
+        json_put_string(text, name, field->values->names[etcd_number_of(field, value)]);
+    } else if (field->kind == FIELD_BOOL) {
+        json_put_bool(text, name, true);
+    } else if (field->kind == FIELD_UINT32) {
+        json_put_u64(text, name, etcd_number_of(field, value));
+    } else {
+        number_write(text, name, etcd_number_of(field, value), field->kind == FIELD_INT64);
     }
-    text_add_string(text, "]");
+}
+
+void json_write(struct text *text, const struct etcd_message *type, const void *object)
+{
+    for (size_t i = 0; type != NULL && i < type->n; i++) {
+        const struct etcd_field *field = &type->fields[i];
+        const struct etcd_values values = etcd_values_of(type, field, object);
+        if (field->name == NULL || values.n == 0) {
+            continue;
+        }
+        if (field->form != FORM_LIST && field->form != FORM_BRACKETS) {
+            value_write(text, field->name, field, values.at);
+            continue;
+        }
+        json_array_begin(text, field->name);
+        for (size_t k = 0; k < values.n; k++) {
+            value_write(text, NULL, field, values.at + k * values.size);
+        }
+        json_array_end(text);
+    }
+}
+
+void json_write_result(struct text *text, const struct etcd_header *header,
+                       const struct etcd_message *type, const void *object)
+{
+    json_object_begin(text, NULL);
+    json_write_header(text, "result", header);
+    json_write(text, type, object);
+    json_object_end(text);
+    json_object_end(text);
 }
 
 /* ---- Errors ---- */
@@ -213,22 +141,20 @@ int json_http_status(int code)
 
 void json_write_error(struct text *text, int code, const char *message, bool stream)
 {
-    char quoted[JSON_ESCAPE_BYTES * MESSAGE_BYTES_MAX + JSON_SLACK_BYTES];
-    char part[2 * sizeof(quoted) + 200];
-    int status = json_http_status(code);
+    const size_t n = utf8_prefix(message, strnlen(message, MESSAGE_BYTES_MAX));
+    const int status = json_http_status(code);
 
-    /* The message may quote the client, so that it must be escaped. */
-    *json_text_write(quoted, message, utf8_prefix(message, strnlen(message, MESSAGE_BYTES_MAX))) =
-        '\0';
+    json_object_begin(text, NULL);
     if (stream) {
-        snprintf(part, sizeof(part),
-                 "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"http_status\":\"%s\","
-                 "\"message\":\"%s\",\"code\":%d,\"details\":[]}}\n",
-                 code, status, respond_reason(status), quoted, code);
+        json_object_begin(text, "error");
+        json_put_u64(text, "grpc_code", (uint64_t)code);
+        json_put_u64(text, "http_code", (uint64_t)status);
+        json_put_string(text, "http_status", respond_reason(status));
     } else {
-        snprintf(part, sizeof(part),
-                 "{\"error\":\"%s\",\"message\":\"%s\",\"code\":%d,\"details\":[]}", quoted, quoted,
-                 code);
+        json_put_stringn(text, "error", message, n);
     }
-    text_add_string(text, part);
+    json_put_stringn(text, "message", message, n);
+    json_put_u64(text, "code", (uint64_t)code);
+    json_put_raw(text, "details", "[]", 2);
+    text_add_string(text, stream ? "}}\n" : "}");
 }

@@ -14,6 +14,7 @@
     X(ETCD_TOO_MANY_OPS, 3, "etcdserver: too many operations in txn request")                      \
     X(ETCD_DUPLICATE_KEY, 3, "etcdserver: duplicate key given in txn request")                     \
     X(ETCD_INVALID_SORT, 3, "etcdserver: invalid sort option")                                     \
+    X(ETCD_INVALID_COMPARE, 3, "etcdserver: invalid comparison")                                   \
     X(ETCD_TOO_LARGE, 3, "etcdserver: request is too large")                                       \
     X(ETCD_TOO_MANY_KEYS, 3,                                                                       \
       "etcdserver: the range has more than 65536 keys, or 16 MiB of keys: delete it in parts")     \
@@ -88,6 +89,15 @@ const char *etcd_error_text(enum etcd_error error);
 /* Of transactions inside a transaction. Whoever reads a request checks it. */
 #define ETCD_DEPTH_MAX 32
 
+enum etcd_alarm_action { ETCD_ALARM_GET, ETCD_ALARM_ACTIVATE };
+
+/* Any request that has only numbers. */
+struct etcd_numbers {
+    int64_t id, ttl, revision;
+    enum etcd_alarm_action action;
+    bool flag;
+};
+
 /* ---- Users and roles ---- */
 
 /* X(identifier, method of gRPC, path of JSON, the rights of its row: see rights.h) */
@@ -129,6 +139,7 @@ struct etcd_auth {
     enum etcd_auth_verb verb;
     struct kv_bytes name; /* Of the user or the role */
     struct kv_bytes password, role;
+    struct kv_bytes ignored; /* A hash of the password */
     bool no_password, has_permission;
     struct etcd_permission permission;
 

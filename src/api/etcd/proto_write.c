@@ -52,81 +52,30 @@ void proto_write_listed(struct text *text, const struct kv_row *row, bool is_fir
     proto_write_kv(text, 2, row);
 }
 
-void proto_write_range_end(struct text *text, const struct kv_result *answer)
+/* ---- Messages ---- */
+
+static void value_write(struct text *text, const struct etcd_field *field, const void *value)
 {
-    proto_put_number(text, 3, answer->more);
-    proto_put_number(text, 4, answer->count);
-}
-
-void proto_write_op(struct text *text, const struct kv_result *answer)
-{
-    unsigned field = answer->type == KV_DELETE ? 3 : 2;
-
-    if (answer->type == KV_DELETE) {
-        proto_put_number(text, 2, answer->count);
-    }
-    for (size_t i = 0; i < answer->kvs.n; i++) {
-        proto_write_kv(text, field, &answer->kvs.rows[i]);
-    }
-    if (answer->type == KV_RANGE) {
-        proto_write_range_end(text, answer);
-    } else if (answer->type == KV_BRANCH) {
-        proto_write_txn(text, answer->succeeded, answer->answers, answer->n_answers);
-    }
-}
-
-void proto_write_txn(struct text *text, bool succeeded, const struct kv_result *answers, size_t n)
-{
-    static const unsigned fields[] = {
-        [KV_RANGE] = 1, [KV_PUT] = 2, [KV_DELETE] = 3, [KV_BRANCH] = 4};
-
-    proto_put_number(text, 2, succeeded);
-    for (size_t i = 0; i < n; i++) {
-        const struct etcd_header header = {.revision = answers[i].revision};
-        size_t response = proto_begin(text, 3);
-        size_t answer = proto_begin(text, fields[answers[i].type]);
-        proto_write_header(text, &header);
-        proto_write_op(text, &answers[i]);
-        proto_end(text, answer);
-        proto_end(text, response);
-    }
-}
-
-/* ---- Leases ---- */
-
-void proto_write_lease(struct text *text, const struct etcd_lease_answer *lease)
-{
-    proto_put_number(text, 2, lease->id);
-    proto_put_number(text, 3, (uint64_t)lease->ttl);
-    proto_put_number(text, 4, (uint64_t)lease->granted_ttl);
-    for (size_t i = 0; i < lease->n_keys; i++) {
-        proto_put_bytes(text, 5, lease->keys[i]);
-    }
-}
-
-void proto_write_leases(struct text *text, const struct kv_lease *leases, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        size_t status = proto_begin(text, 2);
-        proto_put_number(text, 1, leases[i].id);
-        proto_end(text, status);
-    }
-}
-
-/* An answer has only one of these. */
-void proto_write_auth(struct text *text, const struct etcd_auth *auth)
-{
-    proto_put_number(text, 2, auth->enabled);
-    proto_put_number(text, 3, auth->version);
-    proto_put_bytes(text, 2, auth->token);
-    for (size_t i = 0; i < auth->n_names; i++) {
-        proto_put_bytes(text, 2, auth->names[i]);
-    }
-    for (size_t i = 0; i < auth->n_permissions; i++) {
-        const size_t begin = proto_begin(text, 2);
-        proto_put_number(text, 1, auth->permissions[i].type);
-        proto_put_bytes(text, 2, auth->permissions[i].key);
-        proto_put_bytes(text, 3, auth->permissions[i].range_end);
+    if (field->kind == FIELD_MESSAGE) {
+        const size_t begin = proto_begin(text, field->number);
+        proto_write(text, field->message, value);
         proto_end(text, begin);
+    } else if (field->kind == FIELD_ROW) {
+        proto_write_kv(text, field->number, value);
+    } else if (field->kind >= FIELD_BYTES) {
+        proto_put_bytes(text, field->number, etcd_bytes_of(field, value));
+    } else {
+        proto_put_number(text, field->number, etcd_number_of(field, value));
+    }
+}
+
+void proto_write(struct text *text, const struct etcd_message *type, const void *object)
+{
+    for (size_t i = 0; type != NULL && i < type->n; i++) {
+        const struct etcd_field *field = &type->fields[i];
+        const struct etcd_values values = etcd_values_of(type, field, object);
+        for (size_t k = 0; k < values.n && field->number != 0; k++) {
+            value_write(text, field, values.at + k * values.size);
+        }
     }
 }

@@ -1,36 +1,23 @@
-/* See rpc.h and rpc_private.h.
+/* See rpc.h.
  *
  * Failures: the server itself gives up a request that waits too long, or for which there is no room: refused(). */
 #include "api/etcd/rpc.h"
 
-#include "api/etcd/call.h"
+#include "api/etcd/methods.h"
+#include "api/etcd/proto_read.h"
+#include "api/etcd/proto_write.h"
 #include "api/etcd/rights.h"
-#include "api/etcd/rpc_private.h"
 #include "http/buffers.h"
 
 #include <string.h>
 
 /* ---- Methods ---- */
 
-static const struct {
-    const struct rpc_method *methods;
-    const size_t *n;
-} groups[] = {
-    {rpc_kv_methods, &rpc_kv_n},
-    {rpc_watch_methods, &rpc_watch_n},
-    {rpc_lease_methods, &rpc_lease_n},
-    {rpc_cluster_methods, &rpc_cluster_n},
-    {rpc_maintenance_methods, &rpc_maintenance_n},
-    {rpc_election_methods, &rpc_election_n},
-    {rpc_auth_methods, &rpc_auth_n},
-    {rpc_health_methods, &rpc_health_n},
-};
-
 const char *etcd_rpc_path(size_t number)
 {
-    for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); number -= *groups[i++].n) {
-        if (number < *groups[i].n) {
-            return groups[i].methods[number].method.path;
+    for (size_t i = 0; i < etcd_methods_n; i++) {
+        if (etcd_methods[i].rpc.path != NULL && number-- == 0) {
+            return etcd_methods[i].rpc.path;
         }
     }
     return NULL;
@@ -38,22 +25,25 @@ const char *etcd_rpc_path(size_t number)
 
 static const struct grpc_method *find(const char *path, size_t length)
 {
-    for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
-        for (size_t k = 0; k < *groups[i].n; k++) {
-            const struct rpc_method *method = &groups[i].methods[k];
-            if (method->path_length == length && memcmp(method->method.path, path, length) == 0) {
-                return &method->method;
-            }
+    for (size_t i = 0; i < etcd_methods_n && length > 0; i++) {
+        const struct etcd_method *method = &etcd_methods[i];
+        if (method->path_length == length && memcmp(method->rpc.path, path, length) == 0) {
+            return method->rpc_stream != NULL ? method->rpc_stream : &method->rpc;
         }
     }
     return NULL;
 }
 
+/* Not of a stream that has a grpc_method of its own. */
+static const struct etcd_method *method_of(const struct grpc_call *call)
+{
+    return (const struct etcd_method *)call->method;
+}
+
 static void admit(struct grpc_call *call)
 {
-    const struct rpc_method *method = (const struct rpc_method *)call->method;
     const h2o_iovec_t post = h2o_iovec_init(H2O_STRLIT("POST"));
-    const h2o_iovec_t path = h2o_iovec_init(method->method.path, method->path_length);
+    const h2o_iovec_t path = h2o_iovec_init(call->method->path, strlen(call->method->path));
     const struct route_right *row = gate_row(&etcd_rpc_rights, post, path.base, path.len);
 
     if (row == NULL) {
@@ -82,26 +72,7 @@ void rpc_fail(struct grpc_call *call, enum etcd_error error)
     grpc_end(call, etcd_error_code(error), etcd_error_text(error));
 }
 
-void rpc_fixed(struct grpc_call *call, const void *bytes, size_t n)
-{
-    const struct rpc_method *method = (const struct rpc_method *)call->method;
-
-    (void)bytes;
-    (void)n;
-    grpc_end(call, method->code, method->text);
-}
-
-void *rpc_room(struct proto_reader *reader, size_t size)
-{
-    void *room = arena_take_zeros(reader->arena, 1, size);
-
-    if (room == NULL) {
-        proto_fault(reader, etcd_error_code(ETCD_BUSY), etcd_error_text(ETCD_BUSY));
-    }
-    return room;
-}
-
-void rpc_sent(struct grpc_call *call)
+void rpc_call_sent(struct grpc_call *call)
 {
     struct rpc *rpc = call->own;
 
@@ -115,14 +86,17 @@ void rpc_sent(struct grpc_call *call)
 static void fields_write(struct rpc *rpc, struct text *out)
 {
     struct kv_call *call = &rpc->runner.call;
+    const struct etcd_method *method = method_of(rpc->call);
+    union etcd_response room;
+    const void *result = etcd_result_of(method, call, &room);
     struct text text = {0};
 
     if (call->txn.answer_bytes < BUFFERS_LARGE_BYTES) {
-        rpc->type->write(out, call);
+        proto_write(out, method->response, result);
         return;
     }
     (void)text_room(&text, call->txn.answer_bytes);
-    rpc->type->write(&text, call);
+    proto_write(&text, method->response, result);
     struct blob *blob = kv_call_blob(call, &text);
     if (blob != NULL) {
         grpc_message_add_blob(rpc->call, blob);
@@ -147,9 +121,7 @@ static void done(struct runner *runner)
     if (call->page.blob != NULL) {
         grpc_message_add_blob(rpc->call, call->page.blob);
     }
-    if (rpc->type->write != NULL) {
-        fields_write(rpc, out);
-    }
+    fields_write(rpc, out);
     grpc_message_end(rpc->call);
     if (rpc->call->method->sent == NULL) {
         kv_call_answered(call);
@@ -157,7 +129,7 @@ static void done(struct runner *runner)
         grpc_end(rpc->call, 0, NULL);
     } else {
         rpc->has_answered = true;
-        rpc_sent(rpc->call);
+        rpc_call_sent(rpc->call);
     }
 }
 
@@ -170,9 +142,11 @@ static void refused(struct request *request, int status)
     rpc_fail(rpc->call, etcd_call_error_of_replica(status));
 }
 
-void rpc_message(struct grpc_call *call, const void *bytes, size_t n)
+void rpc_call_message(struct grpc_call *call, const void *bytes, size_t n)
 {
     struct rpc *rpc = call->own;
+    const struct etcd_method *method = method_of(call);
+    struct etcd_asked asked;
     int status;
     struct request *request = request_new_call(call->loop, refused, &status);
 
@@ -185,18 +159,20 @@ void rpc_message(struct grpc_call *call, const void *bytes, size_t n)
     runner_open(&rpc->runner, request, done);
     etcd_call_open(&rpc->runner.call);
     rpc->call = call;
-    rpc->type = &((const struct rpc_method *)call->method)->type;
     struct proto_reader reader = {.arena = &rpc->runner.call.arena};
-    rpc->type->begin(&rpc->runner.call, &reader, (struct kv_bytes){bytes, n});
+    proto_read(&reader, method->request, (struct kv_bytes){bytes, n}, &asked.request);
     if (reader.code != 0) {
         request_take(request);
         grpc_end(call, reader.code, reader.fault);
         return;
     }
+    asked.verb = method->verb;
+    asked.encode = proto_write_listed;
+    method->begin(&rpc->runner.call, &asked);
     runner_run(&rpc->runner);
 }
 
-void rpc_closed(struct grpc_call *call)
+void rpc_call_closed(struct grpc_call *call)
 {
     struct rpc *rpc = call->own;
 
@@ -204,4 +180,32 @@ void rpc_closed(struct grpc_call *call)
         runner_close(&rpc->runner);
         request_leave(rpc->runner.request);
     }
+}
+
+void rpc_answer_message(struct grpc_call *call, const void *bytes, size_t n)
+{
+    const struct etcd_method *method = method_of(call);
+    struct proto_reader reader = {0};
+    struct etcd_answer answer = {0};
+    union etcd_request request;
+
+    proto_read(&reader, method->request, (struct kv_bytes){bytes, n}, &request);
+    if (reader.code != 0) {
+        grpc_end(call, reader.code, reader.fault);
+        return;
+    }
+    if (method->answer == NULL) {
+        grpc_end(call, GRPC_UNIMPLEMENTED, method->refusal);
+        return;
+    }
+    method->answer(call->loop, &request, &answer);
+    if (answer.code == 0) {
+        struct text *text = grpc_message_begin(call);
+        if (answer.has_header) {
+            proto_write_header(text, &answer.state.header);
+        }
+        proto_write(text, answer.type, &answer.state);
+        grpc_message_end(call);
+    }
+    grpc_end(call, answer.code, answer.refusal);
 }

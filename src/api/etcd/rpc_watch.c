@@ -2,8 +2,10 @@
  *
  * Failure: a node that has long been without a leader ends its streams, since changes may be missing. Clients
  * open another stream by themselves, and go on after the last revision that they saw. */
-#include "api/etcd/rpc_private.h"
-#include "api/etcd/watch_proto.h"
+#include "api/etcd/proto_read.h"
+#include "api/etcd/proto_write.h"
+#include "api/etcd/rpc.h"
+#include "api/etcd/watches.h"
 #include "base/clock.h"
 
 /* Some clients open the next stream without a pause. So a stream lasts this long even without a leader. */
@@ -28,6 +30,20 @@ static void stream_close(struct grpc_call *call)
 
 /* ---- Answers ---- */
 
+static void event_write(struct text *text, const struct etcd_event *event)
+{
+    const size_t begin = proto_begin(text, 11);
+
+    proto_put_number(text, 1, event->deleted);
+    proto_write_kv(text, 2, &event->kv);
+    if (event->prev_kv != NULL) {
+        proto_write_kv(text, 3, event->prev_kv);
+    }
+    proto_end(text, begin);
+}
+
+static const struct watch_events_form events_form = {.event_write = event_write};
+
 static bool has_room(struct watches *watches)
 {
     return grpc_has_room(((const struct stream *)watches)->call);
@@ -40,7 +56,7 @@ static bool answer_send(struct watches *watches, const struct etcd_watch_answer 
     struct text *text = grpc_message_begin(call);
 
     proto_write_header(text, &header);
-    watch_proto_answer(text, answer);
+    proto_write(text, &etcd_watch_response, answer);
     if (answer->events != NULL) {
         grpc_message_add_blob(call, answer->events->blob);
     }
@@ -92,8 +108,8 @@ static bool client_end(struct waiting_client *client, enum waiter_end end)
 
 static void stream_open(struct stream *stream, struct grpc_call *call)
 {
-    static const struct watches_form form = {&watch_proto_events, has_room, answer_send,
-                                             stream_fail, false};
+    static const struct watches_form form = {&events_form, has_room, answer_send, stream_fail,
+                                             false};
     static const struct waiting_client_type type = {client_look, client_end};
 
     stream->call = call;
@@ -109,20 +125,16 @@ static void stream_message(struct grpc_call *call, const void *bytes, size_t n)
 {
     struct stream *stream = call->own;
     struct proto_reader reader = {0};
-    struct watch_request request;
+    struct etcd_watch_request request;
 
-    watch_proto_read(&reader, (struct kv_bytes){bytes, n}, &request);
+    proto_read(&reader, &etcd_watch_request, (struct kv_bytes){bytes, n}, &request);
     if (stream->call == NULL) {
         stream_open(stream, call);
     }
     if (reader.code != 0) {
         grpc_end(call, reader.code, reader.fault);
-    } else if (request.type == WATCH_CREATE) {
-        watches_create(&stream->watches, &request.create);
-    } else if (request.type == WATCH_CANCEL) {
-        watches_cancel(&stream->watches, request.cancel_id);
-    } else if (request.type == WATCH_PROGRESS) {
-        watches_progress(&stream->watches);
+    } else {
+        watches_request(&stream->watches, &request);
     }
 }
 
@@ -136,15 +148,9 @@ static void stream_finished(struct grpc_call *call)
     }
 }
 
-#define WATCH_PATH "/etcdserverpb.Watch/Watch"
-
-const struct rpc_method rpc_watch_methods[] = {
-    {.method = {.path = WATCH_PATH,
-                .own_bytes = sizeof(struct stream),
-                .message = stream_message,
-                .finished = stream_finished,
-                .sent = stream_sent,
-                .closed = stream_close},
-     .path_length = sizeof(WATCH_PATH) - 1},
-};
-const size_t rpc_watch_n = sizeof(rpc_watch_methods) / sizeof(rpc_watch_methods[0]);
+const struct grpc_method rpc_watch = {.path = RPC_WATCH_PATH,
+                                      .own_bytes = sizeof(struct stream),
+                                      .message = stream_message,
+                                      .finished = stream_finished,
+                                      .sent = stream_sent,
+                                      .closed = stream_close};

@@ -17,7 +17,7 @@
 /* Lives in the request's pool. */
 struct run {
     struct runner runner; /* First */
-    const struct run_type *type;
+    const struct etcd_method *method;
     size_t body_at; /* Where the next object of a stream begins */
     struct text *out;
 };
@@ -80,12 +80,12 @@ static void answer_send(struct run *run, size_t head_bytes)
     struct loop *loop = run->runner.loop;
     struct text *out = run->out;
     const bool is_large =
-        call->page.blob == NULL && !run->type->stream && out->n >= BUFFERS_LARGE_BYTES;
+        call->page.blob == NULL && !run->method->json_repeats && out->n >= BUFFERS_LARGE_BYTES;
     struct blob *blob = is_large ? kv_call_blob(call, out) : call->page.blob;
     h2o_req_t *req = request_take(run->runner.request);
 
     if (is_large ? blob == NULL : out->failed) {
-        run_answer_refusal(req, loop, ETCD_TIMEOUT, run->type->stream);
+        run_answer_refusal(req, loop, ETCD_TIMEOUT, run->method->json_repeats);
         return;
     }
     blob = blob != NULL && !is_large ? blob_retain(blob) : blob;
@@ -93,7 +93,7 @@ static void answer_send(struct run *run, size_t head_bytes)
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
-    if (run->type->stream) {
+    if (run->method->json_repeats) {
         send_stream(req, out);
     } else if (blob == NULL) {
         respond_body(req, out->bytes, out->n, false);
@@ -111,24 +111,33 @@ static void body_begin(struct run *run);
 static void done(struct runner *runner)
 {
     struct run *run = (struct run *)runner;
-    const struct kv_call *call = &runner->call;
+    const struct etcd_method *method = run->method;
+    struct kv_call *call = &runner->call;
+    union etcd_response room;
+    size_t head_bytes = 0;
 
     if (call->error != KV_OK) {
         const enum etcd_error error = etcd_call_error(call);
         kv_call_answered(&runner->call);
-        run_answer_refusal(request_take(runner->request), runner->loop, error, run->type->stream);
+        run_answer_refusal(request_take(runner->request), runner->loop, error,
+                           run->method->json_repeats);
         return;
     }
     const struct etcd_header header = etcd_header_of(runner->loop, call->revision);
     (void)text_room(run->out, HEADER_BYTES + call->txn.answer_bytes);
-    text_add_string(run->out, run->type->stream ? "{\"result\":" : "");
-    json_write_header(run->out, &header);
-    const size_t head_bytes = run->out->n;
-    if (run->type->write != NULL) {
-        run->type->write(run->out, call);
+    if (method->json_repeats) {
+        json_write_result(run->out, &header, method->response, etcd_result_of(method, call, &room));
+        text_add(run->out, "\n", 1);
+    } else {
+        json_write_header(run->out, NULL, &header);
+        head_bytes = run->out->n;
+        if (call->page.blob != NULL && call->page.n > 0) {
+            json_array_end(run->out);
+        }
+        json_write(run->out, method->response, etcd_result_of(method, call, &room));
+        json_object_end(run->out);
     }
-    text_add_string(run->out, run->type->stream ? "}}\n" : "}");
-    if (run->type->stream && run->body_at < runner->request->req->entity.len) {
+    if (method->json_repeats && run->body_at < runner->request->req->entity.len) {
         body_begin(run);
     } else {
         answer_send(run, head_bytes);
@@ -141,6 +150,7 @@ static void body_begin(struct run *run)
 {
     struct json_reader reader = {.arena = &run->runner.call.arena};
     const h2o_iovec_t *entity = &run->runner.request->req->entity;
+    struct etcd_asked asked;
     size_t used;
     json_t *body =
         json_read_body(&reader, run->body_at > 0 ? entity->base + run->body_at : entity->base,
@@ -148,19 +158,22 @@ static void body_begin(struct run *run)
 
     if (body != NULL) {
         run->body_at += used;
-        run->type->begin(&run->runner.call, &reader, body);
+        json_read(&reader, run->method->request, body, &asked.request);
         json_decref(body);
     }
     if (reader.code != 0) {
         struct loop *loop = run->runner.loop;
         run_answer_error(request_take(run->runner.request), loop, reader.code, reader.fault,
-                         run->type->stream);
+                         run->method->json_repeats);
         return;
     }
+    asked.verb = run->method->verb;
+    asked.encode = json_write_listed;
+    run->method->begin(&run->runner.call, &asked);
     runner_run(&run->runner);
 }
 
-void run_request(h2o_req_t *req, struct loop *loop, const struct run_type *type)
+static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method *method)
 {
     const struct http_server_options *options = &loop->server->options;
     size_t body_max = options->max_body_bytes > 2 * options->max_value_bytes
@@ -171,7 +184,7 @@ void run_request(h2o_req_t *req, struct loop *loop, const struct run_type *type)
 
     if (req->entity.len > body_max) {
         run_answer_error(req, loop, etcd_error_code(ETCD_TOO_LARGE),
-                         etcd_error_text(ETCD_TOO_LARGE), type->stream);
+                         etcd_error_text(ETCD_TOO_LARGE), method->json_repeats);
         return;
     }
     request = request_new(req, loop);
@@ -181,6 +194,53 @@ void run_request(h2o_req_t *req, struct loop *loop, const struct run_type *type)
     run = runner_new(request, sizeof(*run), done);
     etcd_call_open(&run->runner.call);
     run->out = text_new(req);
-    run->type = type;
+    run->method = method;
     body_begin(run);
+}
+
+static void answer_at_once(h2o_req_t *req, struct loop *loop, const struct etcd_method *method)
+{
+    struct json_reader reader = {0};
+    struct etcd_answer answer = {0};
+    union etcd_request request;
+    struct text *text = text_new(req);
+    size_t used;
+
+    if (method->request != NULL) {
+        json_t *body = json_read_body(&reader, req->entity.base, req->entity.len, &used);
+        json_read(&reader, method->request, body, &request);
+        json_decref(body);
+    }
+    if (reader.code != 0) {
+        run_answer_error(req, loop, reader.code, reader.fault, false);
+        return;
+    }
+    method->answer(loop, &request, &answer);
+    if (answer.has_header && !answer.is_empty_in_json) {
+        json_write_header(text, NULL, &answer.state.header);
+    } else {
+        json_object_begin(text, NULL);
+    }
+    json_write(text, answer.type, &answer.state);
+    json_object_end(text);
+    if (answer.code != 0) {
+        run_answer_error(req, loop, answer.code, answer.refusal, false);
+    } else if (text->failed) {
+        run_answer_refusal(req, loop, ETCD_BUSY, false);
+    } else {
+        respond_json(req, loop, 200, text->bytes, text->n);
+    }
+}
+
+void run_request(h2o_req_t *req, struct loop *loop, const struct etcd_method *method)
+{
+    if (method->begin != NULL) {
+        call_run(req, loop, method);
+    } else if (method->json_stream != NULL) {
+        method->json_stream(req, loop);
+    } else if (method->answer != NULL) {
+        answer_at_once(req, loop, method);
+    } else {
+        run_answer_error(req, loop, GRPC_UNIMPLEMENTED, method->refusal, false);
+    }
 }

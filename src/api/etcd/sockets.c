@@ -98,11 +98,7 @@ static void renewal_send(struct renewals *renewals, const struct etcd_header *he
 {
     struct text text = {0};
 
-    text_add_string(&text, "{\"result\":");
-    json_write_header(&text, header);
-    json_write_signed(&text, "ID", (int64_t)lease->id);
-    json_write_number(&text, "TTL", (uint64_t)lease->ttl);
-    text_add_string(&text, "}}");
+    json_write_result(&text, header, &etcd_lease_response, lease);
     text_send(STREAM_OF(renewals), &text);
 }
 
@@ -120,9 +116,10 @@ static void requests_read(struct stream *stream, const char *bytes, size_t n, bo
 
     for (size_t at = 0, used = 0; at < n && !stream->ended; at += used) {
         json_t *object = json_read_body(&reader, bytes + at, n - at, &used);
-        const int64_t id = object != NULL && renews ? json_read_number(&reader, object, "ID") : 0;
+        struct etcd_numbers renewal;
+        json_read(&reader, renews ? &etcd_id_request : NULL, object, &renewal);
         if (reader.code == 0 && renews) {
-            renewals_add(&stream->renewals, id);
+            renewals_add(&stream->renewals, renewal.id);
         } else if (reader.code == 0) {
             watch_json_request(&stream->watches, &reader, object);
         }

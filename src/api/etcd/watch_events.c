@@ -35,7 +35,7 @@ static void events_write(const struct watch_filter *filter, const struct watch_p
             before = kv_of(&previous[*next]);
             told.prev_kv = &before;
         }
-        filter->form->event_write(text, &told, text->n == 0);
+        filter->form->event_write(text, &told);
     }
 }
 

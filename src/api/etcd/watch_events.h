@@ -14,7 +14,7 @@ struct etcd_event {
 /* How a protocol writes events. One object for each protocol, with zeros as keys. */
 struct watch_events_form {
     /* Adds an event to those of an answer. */
-    void (*event_write)(struct text *text, const struct etcd_event *event, bool is_first);
+    void (*event_write)(struct text *text, const struct etcd_event *event);
     char keys[8]; /* Their addresses tell apart the texts of a page */
 };
 

@@ -372,7 +372,7 @@ static const char *refusal_find(struct watch *watch, const struct etcd_watch_cre
                                            : etcd_error_text(ETCD_BUSY);
 }
 
-void watches_create(struct watches *watches, const struct etcd_watch_create *create)
+static void watches_create(struct watches *watches, const struct etcd_watch_create *create)
 {
     if (watches_identity_has_ended(watches)) {
         watches->form->fail(watches, ETCD_INVALID_TOKEN);
@@ -401,7 +401,7 @@ void watches_create(struct watches *watches, const struct etcd_watch_create *cre
     }
 }
 
-void watches_cancel(struct watches *watches, int64_t id)
+static void watches_cancel(struct watches *watches, int64_t id)
 {
     struct watch *watch = watch_find(watches, id);
 
@@ -470,4 +470,15 @@ void watches_close(struct watches *watches)
         catch_up_cancel(watches->catch_up);
     }
     watches_open(watches, watches->loop, watches->caller, watches->form);
+}
+
+void watches_request(struct watches *watches, const struct etcd_watch_request *request)
+{
+    if (request->type == WATCH_CREATE) {
+        watches_create(watches, &request->create);
+    } else if (request->type == WATCH_CANCEL) {
+        watches_cancel(watches, request->create.watch_id);
+    } else if (request->type == WATCH_PROGRESS) {
+        watches_progress(watches);
+    }
 }

@@ -25,6 +25,11 @@ struct etcd_watch_create {
     bool progress_notify, prev_kv, fragment, no_puts, no_deletes;
 };
 
+struct etcd_watch_request {
+    enum { WATCH_NOTHING, WATCH_CREATE, WATCH_CANCEL, WATCH_PROGRESS } type;
+    struct etcd_watch_create create; /* WATCH_CANCEL has only the watch_id */
+};
+
 struct etcd_watch_answer {
     uint64_t revision; /* For the header; 0: none */
     int64_t watch_id;
@@ -74,11 +79,9 @@ void watches_open(struct watches *watches, struct loop *loop, const struct calle
                   const struct watches_form *form);
 void watches_close(struct watches *watches);
 
-void watches_create(struct watches *watches, const struct etcd_watch_create *create);
-void watches_cancel(struct watches *watches, int64_t id);
-/* The answer comes when all watches have got what had been applied, and has the id -1. It waits
- * while a watch starts beyond the next revision. */
-void watches_progress(struct watches *watches);
+/* The answer to WATCH_PROGRESS comes when all watches have got what had been applied, and has the id -1. It
+ * waits while a watch starts beyond the next revision. */
+void watches_request(struct watches *watches, const struct etcd_watch_request *request);
 
 /* There is room again. */
 void watches_go_on(struct watches *watches);

@@ -42,4 +42,6 @@ bool watches_identity_has_ended(const struct watches *watches);
 /* watches_progress.c. Whether a client that heard of this revision would resume the watch before its start. */
 bool watch_starts_later(const struct watch *watch, uint64_t revision);
 
+void watches_progress(struct watches *watches);
+
 #endif

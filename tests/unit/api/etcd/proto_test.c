@@ -40,7 +40,7 @@ static void the_last_of_a_repeated_field_counts(void **state)
     proto_put_number(&text, 3, 7);
     proto_put_string(&text, 99, "later"); /* Of a later version */
     proto_put_string(&text, 1, "b");
-    proto_read_put(&reader, bytes_of(&text), &put);
+    proto_read(&reader, &etcd_put_request, bytes_of(&text), &put);
     assert_int_equal(reader.code, 0);
     assert_int_equal(put.key.n, 1);
     assert_memory_equal(put.key.at, "b", 1);
@@ -54,7 +54,7 @@ static int code_of_txn(const char *bytes, size_t n)
     struct arena arena = {0};
     struct proto_reader reader = {.arena = &arena};
     struct kv_branch txn;
-    proto_read_txn(&reader, (struct kv_bytes){bytes, n}, &txn);
+    proto_read(&reader, &etcd_txn_request, (struct kv_bytes){bytes, n}, &txn);
     arena_clear(&arena);
     return reader.code;
 }
@@ -77,8 +77,8 @@ static void a_known_field_of_another_type_is_refused(void **state)
     assert_int_equal(CODE_OF_TXN("\x12\x07\x12\x05\x7d\7\0\0\0"), 0);
 
     struct proto_reader reader = {0};
-    int64_t id;
-    proto_read_numbers(&reader, (struct kv_bytes){"\x0a\x01\x07", 3}, &id, 1);
+    struct etcd_numbers numbers;
+    proto_read(&reader, &etcd_id_request, (struct kv_bytes){"\x0a\x01\x07", 3}, &numbers);
     assert_int_equal(reader.code, 13);
 }
 
@@ -90,7 +90,7 @@ static void a_message_that_is_cut_off_is_refused(void **state)
     for (size_t n = 0; n <= text.n; n++) {
         struct proto_reader reader = {0};
         struct kv_put put;
-        proto_read_put(&reader, (struct kv_bytes){text.bytes, n}, &put);
+        proto_read(&reader, &etcd_put_request, (struct kv_bytes){text.bytes, n}, &put);
         assert_int_equal(reader.code, n == 0 || n == 5 || n == text.n ? 0 : 13);
     }
     free(text.bytes);
@@ -108,7 +108,7 @@ static void a_value_for_another_target_is_none(void **state)
         proto_put_number(&text, 2, KV_COMPARE_MOD);
         proto_end(&text, compare);
     }
-    proto_read_txn(&reader, bytes_of(&text), &txn);
+    proto_read(&reader, &etcd_txn_request, bytes_of(&text), &txn);
     assert_int_equal(reader.code, 0);
     assert_int_equal(txn.n_compares, 3);
     assert_int_equal(txn.compares[0].number, 0);
@@ -127,7 +127,7 @@ static void a_transaction_cannot_claim_much_memory(void **state)
     for (size_t i = 0; i < 5000; i++) {
         proto_end(&text, proto_begin(&text, 2));
     }
-    proto_read_txn(&reader, bytes_of(&text), &txn);
+    proto_read(&reader, &etcd_txn_request, bytes_of(&text), &txn);
     assert_int_equal(reader.code, etcd_error_code(ETCD_TOO_MANY_OPS));
     assert_int_equal(arena.bytes, 0);
     free(text.bytes);

@@ -1,0 +1,313 @@
+/* See methods.h. */
+#include "api/etcd/methods.h"
+
+#include "api/etcd/auth.h"
+#include "api/etcd/rpc.h"
+#include "api/etcd/watch.h"
+
+#define CODE_NOT_FOUND 5
+
+/* ---- Keys ---- */
+
+static void range_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    etcd_call_range(call, &asked->request.range, asked->encode);
+}
+
+/* The keys are in the page's blob. */
+static const void *range_result(struct kv_call *call, union etcd_response *room)
+{
+    room->result = (struct kv_result){.more = call->page.more, .count = call->page.count};
+    return room;
+}
+
+static void txn_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    etcd_call_txn(call, &asked->request.txn);
+}
+
+static const void *txn_result(struct kv_call *call, union etcd_response *room)
+{
+    (void)room;
+    return &call->result;
+}
+
+/* A put or a delete is a transaction with one operation. */
+static void op_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    struct kv_op *op = arena_take(&call->arena, sizeof(*op));
+
+    if (op == NULL) {
+        call->resume = kv_fail_memory;
+        return;
+    }
+    op->type = (enum kv_op_type)asked->verb;
+    if (op->type == KV_PUT) {
+        op->put = asked->request.put;
+    } else {
+        op->delete_range = asked->request.delete_range;
+    }
+    etcd_call_txn(call, &(struct kv_branch){.success = {.ops = op, .n = 1}});
+}
+
+static const void *op_result(struct kv_call *call, union etcd_response *room)
+{
+    (void)room;
+    return &call->result.answers[0];
+}
+
+static void compact_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    etcd_call_compact(call, asked->request.numbers.revision);
+}
+
+/* ---- Leases ---- */
+
+static void grant_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    etcd_call_lease_grant(call, asked->request.numbers.ttl, asked->request.numbers.id);
+}
+
+static void revoke_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    kv_lease_revoke(call, (uint64_t)asked->request.numbers.id);
+}
+
+static void renew_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    kv_lease_renew(call, (uint64_t)asked->request.numbers.id);
+}
+
+static const void *lease_result(struct kv_call *call, union etcd_response *room)
+{
+    room->lease = etcd_lease_of(call, false);
+    return room;
+}
+
+static void look_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    etcd_call_lease_time_to_live(call, asked->request.numbers.id, asked->request.numbers.flag);
+}
+
+static const void *look_result(struct kv_call *call, union etcd_response *room)
+{
+    room->lease = etcd_lease_of(call, true);
+    return room;
+}
+
+static void leases_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    (void)asked;
+    kv_lease_list(call, true);
+}
+
+static const void *leases_result(struct kv_call *call, union etcd_response *room)
+{
+    (void)room;
+    return call;
+}
+
+/* ---- Elections, users and roles ---- */
+
+static void election_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    struct election *election =
+        arena_copy(&call->arena, &asked->request.election, sizeof(*election));
+
+    call->resume = kv_fail_memory;
+    if (election != NULL) {
+        etcd_call_election(call, (enum election_verb)asked->verb, election);
+    }
+}
+
+static void auth_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    struct etcd_auth *auth = arena_copy(&call->arena, &asked->request.auth, sizeof(*auth));
+
+    call->resume = kv_fail_memory;
+    if (auth != NULL) {
+        auth->verb = (enum etcd_auth_verb)asked->verb;
+        etcd_call_auth(call, auth);
+    }
+}
+
+/* ---- The cluster ---- */
+
+static void members_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    cluster_list(call, asked->request.numbers.flag);
+}
+
+static void change_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    cluster_change(call, (enum replica_operation_type)asked->verb, asked->request.numbers.id);
+}
+
+static const void *members_result(struct kv_call *call, union etcd_response *room)
+{
+    cluster_members(call, &room->members);
+    return room;
+}
+
+static void state_tell(struct loop *loop, const struct etcd_message *type,
+                       struct etcd_answer *answer)
+{
+    cluster_state(loop, &answer->state);
+    answer->has_header = true;
+    answer->type = type;
+}
+
+static void status_answer(struct loop *loop, const union etcd_request *request,
+                          struct etcd_answer *answer)
+{
+    (void)request;
+    state_tell(loop, &etcd_status_response, answer);
+}
+
+/* A node that refuses writes for want of disk space has etcd's alarm. It ends when there is space again. */
+static void alarm_answer(struct loop *loop, const union etcd_request *request,
+                         struct etcd_answer *answer)
+{
+    state_tell(loop, &etcd_alarm_response, answer);
+    if (request->numbers.action == ETCD_ALARM_ACTIVATE) {
+        answer->code = GRPC_UNIMPLEMENTED;
+        answer->refusal = "alarms cannot be raised by a client";
+    } else if (answer->state.alarm == 0) {
+        answer->type = NULL;
+        answer->is_empty_in_json = true;
+    }
+}
+
+static void hash_answer(struct loop *loop, const union etcd_request *request,
+                        struct etcd_answer *answer)
+{
+    (void)request;
+    state_tell(loop, &etcd_hash_response, answer);
+    answer->state.compacted = 0;
+}
+
+static void hash_kv_answer(struct loop *loop, const union etcd_request *request,
+                           struct etcd_answer *answer)
+{
+    if (request->numbers.action == ETCD_ALARM_ACTIVATE) {
+        alarm_answer(loop, request, answer);
+        return;
+    }
+    state_tell(loop, &etcd_hash_response, answer);
+    answer->refusal = cluster_hash_refusal(&answer->state, request->numbers.revision);
+    answer->code = answer->refusal != NULL ? GRPC_OUT_OF_RANGE : GRPC_OK;
+}
+
+/* There is nothing to do. */
+static void defragment_answer(struct loop *loop, const union etcd_request *request,
+                              struct etcd_answer *answer)
+{
+    (void)loop;
+    (void)request;
+    (void)answer;
+}
+
+/* A node serves while it knows a leader. As etcd, it tells only the health of the whole server. */
+static void health_answer(struct loop *loop, const union etcd_request *request,
+                          struct etcd_answer *answer)
+{
+    enum { SERVING = 1, NOT_SERVING = 2 };
+
+    if (request->service.n > 0) {
+        answer->code = CODE_NOT_FOUND;
+        answer->refusal = "unknown service";
+        return;
+    }
+    loop_view_renew(loop);
+    answer->type = &etcd_health_response;
+    answer->state.health = loop->view.leader_len > 0 ? SERVING : NOT_SERVING;
+}
+
+/* ---- The table ---- */
+
+/* clang-format off */
+#define SERVER   "/etcdserverpb."
+#define ELECTION "/v3electionpb.Election/"
+#define ABSENT   "TierKV does not have this call of etcd"
+
+#define RPC(path_, ...) .rpc = {.path = path_, __VA_ARGS__}, .path_length = sizeof(path_) - 1
+#define RPC_CALL(path, ...) RPC(path, .unary = true, .own_bytes = sizeof(struct rpc), \
+                                .message = rpc_call_message, .closed = rpc_call_closed, __VA_ARGS__)
+#define RPC_ANSWER(path) RPC(path, .unary = true, .message = rpc_answer_message)
+#define CALL(route_, request_, begin_, result_, response_) \
+    .route = route_, .request = request_, .begin = begin_, .result = result_, .response = response_
+
+#define REVOKE(route) CALL(route, &etcd_id_request, revoke_begin, NULL, NULL)
+#define LOOK(route)   CALL(route, &etcd_time_to_live_request, look_begin, look_result, &etcd_lease_response)
+#define LEASES(route) CALL(route, NULL, leases_begin, leases_result, &etcd_leases_response)
+#define ELECT(route, verb_) .verb = verb_, \
+    CALL(route, &etcd_election_requests[verb_], election_begin, NULL, &etcd_election_responses[verb_])
+#define AUTH(verb_, method, route, rights) {RPC_CALL(SERVER "Auth/" method), .verb = verb_, \
+    CALL("auth/" route, &etcd_auth_requests[verb_], auth_begin, NULL, &etcd_auth_responses[verb_])},
+
+const struct etcd_method etcd_methods[] = {
+    {RPC_CALL(SERVER "KV/Range"),
+     CALL("kv/range", &etcd_range_request, range_begin, range_result, &etcd_op_responses[KV_RANGE])},
+    {RPC_CALL(SERVER "KV/Put"), .verb = KV_PUT,
+     CALL("kv/put", &etcd_put_request, op_begin, op_result, &etcd_op_responses[KV_PUT])},
+    {RPC_CALL(SERVER "KV/Txn"),
+     CALL("kv/txn", &etcd_txn_request, txn_begin, txn_result, &etcd_op_responses[KV_BRANCH])},
+    {RPC_CALL(SERVER "KV/DeleteRange"), .verb = KV_DELETE,
+     CALL("kv/deleterange", &etcd_delete_request, op_begin, op_result, &etcd_op_responses[KV_DELETE])},
+    {RPC_CALL(SERVER "KV/Compact"), CALL("kv/compaction", &etcd_compact_request, compact_begin, NULL, NULL)},
+    {RPC(RPC_WATCH_PATH), .rpc_stream = &rpc_watch, .route = "watch", .json_stream = etcd_watch},
+
+    {RPC(RPC_KEEP_ALIVE_PATH), .rpc_stream = &rpc_keep_alive, .json_repeats = true,
+     CALL("lease/keepalive", &etcd_id_request, renew_begin, lease_result, &etcd_lease_response)},
+    {RPC_CALL(SERVER "Lease/LeaseGrant"),
+     CALL("lease/grant", &etcd_grant_request, grant_begin, lease_result, &etcd_lease_response)},
+    {RPC_CALL(SERVER "Lease/LeaseRevoke"), REVOKE("lease/revoke")},
+    {RPC_CALL(SERVER "Lease/LeaseTimeToLive"), LOOK("lease/timetolive")},
+    {RPC_CALL(SERVER "Lease/LeaseLeases"), LEASES("lease/leases")},
+    {REVOKE("kv/lease/revoke")},
+    {LOOK("kv/lease/timetolive")},
+    {LEASES("kv/lease/leases")},
+
+    {RPC_CALL("/v3lockpb.Lock/Lock"), ELECT("lock/lock", ELECTION_LOCK)},
+    {RPC_CALL("/v3lockpb.Lock/Unlock"), ELECT("lock/unlock", ELECTION_UNLOCK)},
+    {RPC_CALL(ELECTION "Campaign"), ELECT("election/campaign", ELECTION_CAMPAIGN)},
+    {RPC_CALL(ELECTION "Proclaim"), ELECT("election/proclaim", ELECTION_PROCLAIM)},
+    {RPC_CALL(ELECTION "Resign"), ELECT("election/resign", ELECTION_RESIGN)},
+    {RPC_CALL(ELECTION "Leader"), ELECT("election/leader", ELECTION_LEADER)},
+    {RPC_CALL(ELECTION "Observe", .sent = rpc_call_sent), ELECT(NULL, ELECTION_OBSERVE)},
+
+    {RPC_CALL(SERVER "Cluster/MemberList"),
+     CALL("cluster/member/list", &etcd_members_request, members_begin, members_result, &etcd_members_response)},
+    {RPC_CALL(SERVER "Cluster/MemberRemove"), .verb = REPLICA_REMOVE,
+     CALL("cluster/member/remove", &etcd_id_request, change_begin, members_result, &etcd_members_response)},
+    {RPC_CALL(SERVER "Cluster/MemberPromote"), .verb = REPLICA_PROMOTE,
+     CALL("cluster/member/promote", &etcd_id_request, change_begin, members_result, &etcd_members_response)},
+    {RPC_ANSWER(SERVER "Cluster/MemberAdd"),
+     .refusal = "members are not added here: start the new node with --join and the address of another"},
+    {RPC_ANSWER(SERVER "Cluster/MemberUpdate"),
+     .refusal = "members are not updated here: start the node with its new addresses"},
+
+    {RPC_ANSWER(SERVER "Maintenance/Status"), .route = "maintenance/status", .answer = status_answer},
+    {RPC_ANSWER(SERVER "Maintenance/Alarm"), .route = "maintenance/alarm", .answer = alarm_answer,
+     .request = &etcd_alarm_request},
+    {RPC_ANSWER(SERVER "Maintenance/Hash"), .route = "maintenance/hash", .answer = hash_answer},
+    {RPC_ANSWER(SERVER "Maintenance/HashKV"), .route = "maintenance/hashkv", .answer = hash_kv_answer,
+     .request = &etcd_hash_request},
+    {RPC_ANSWER(SERVER "Maintenance/Defragment"), .route = "maintenance/defragment", .answer = defragment_answer},
+    {RPC_CALL(SERVER "Maintenance/MoveLeader"), .verb = REPLICA_TRANSFER,
+     CALL("maintenance/transfer-leadership", &etcd_move_request, change_begin, NULL, NULL)},
+    {RPC_ANSWER(SERVER "Maintenance/Snapshot"),
+     .refusal = "there are no snapshots in etcd's format: use tierkv backup, or GET /backup"},
+    {RPC_ANSWER(SERVER "Maintenance/Downgrade"), .refusal = "there are no downgrades"},
+    {RPC_ANSWER("/grpc.health.v1.Health/Check"), .answer = health_answer, .request = &etcd_health_request},
+
+    AUTH_CALLS(AUTH)
+
+    /* All other routes of these groups. */
+    {.route = "auth/*", .refusal = ABSENT},
+    {.route = "cluster/*", .refusal = ABSENT},
+    {.route = "maintenance/*", .refusal = ABSENT},
+    {.route = "election/*", .refusal = ABSENT},
+};
+/* clang-format on */
+const size_t etcd_methods_n = sizeof(etcd_methods) / sizeof(etcd_methods[0]);
