@@ -161,6 +161,27 @@ static int previous_find(struct archive *archive, struct history_changes *change
     return error;
 }
 
+static int existence_take(void *context, const struct archive_change *found)
+{
+    *(bool *)context = found->entry.op.type != COMMAND_OP_DELETE;
+    return 1;
+}
+
+static int existence_find(struct archive *archive, struct history_changes *changes)
+{
+    int error = 0;
+    for (size_t i = 0; i < changes->n && error == 0; i++) {
+        struct history_change *change = &changes->changes[i];
+        change->existed = !change->deleted && change->created != change->revision;
+        if (!change->existed) {
+            change->existed = change->deleted && changes->oldest > 1;
+            error = archive_versions(archive, change->key, change->key_len, change->revision,
+                                     existence_take, &change->existed);
+        }
+    }
+    return error;
+}
+
 int history_changes_find(struct archive *archive, struct history_changes *changes,
                          uint64_t revision)
 {
@@ -178,6 +199,9 @@ int history_changes_find(struct archive *archive, struct history_changes *change
     }
     if (error == 0 && changes->with_previous && changes->lacked_bytes == 0) {
         error = previous_find(archive, changes, search.bytes);
+    }
+    if (error == 0 && changes->with_existence) {
+        error = existence_find(archive, changes);
     }
     if (changes->lacked_bytes != 0) {
         history_changes_free(changes);

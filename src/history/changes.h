@@ -8,6 +8,9 @@ struct history_change {
     const void *key, *value; /* In one piece of memory, which begins with the key */
     size_t key_len, value_len;
     bool deleted; /* Then the value is empty */
+    /* If it was asked: the key was there before this revision. A command may have changed it twice, and only the
+     * last change is told. Without an earlier version, the history assumes that there was just one */
+    bool existed;
     uint64_t revision;
     size_t number;             /* Of the operation that made it, in its command */
     uint64_t created, version; /* 0: not known */
@@ -24,6 +27,7 @@ struct history_changes {
     uint64_t after;
     size_t bytes_max;      /* It ends with the revision that reaches this size */
     bool with_previous;    /* The versions before count, too */
+    bool with_existence;   /* See history_change.existed */
     size_t held_bytes_max; /* Of the whole answer. 0: no limit */
 
     /* The answer up to `upto` would exceed held_bytes_max, and is empty. It has at least this size. Else 0 */

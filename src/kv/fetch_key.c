@@ -27,7 +27,7 @@ static enum kv_step next_taken(struct kv_call *call)
     const struct history_changes *next = call->reply->changes;
     call->oldest = next->oldest;
     return key_end(call, next->oldest > 1 && (next->oldest > call->fetch.at + 1 ||
-                                              (next->n > 0 && next->changes[0].version != 1)));
+                                              (next->n > 0 && next->changes[0].existed)));
 }
 
 static enum kv_step version_taken(struct kv_call *call)
@@ -40,10 +40,12 @@ static enum kv_step version_taken(struct kv_call *call)
     const struct history_versions *found = &call->reply->history->versions;
     const struct history_version *version = found->versions;
     if (found->n == 0) {
-        return kv_submit(call,
-                         replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n,
-                                             call->fetch.at, 1),
-                         next_taken);
+        struct replica_operation *operation = replica_changes_new(
+            span->from.at, span->from.n, span->to.at, span->to.n, call->fetch.at, 1);
+        if (operation != NULL) {
+            operation->changes->with_existence = true;
+        }
+        return kv_submit(call, operation, next_taken);
     }
     if (version->deleted) {
         return key_end(call, false);

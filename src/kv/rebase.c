@@ -146,7 +146,7 @@ static bool key_rebase(const struct rebase *rebase, size_t n_sorted,
                                        .claims = last->claims});
     }
     if (row->mod_revision != ROW_WANTED && row->mod_revision != ROW_ABSENT) {
-        row->mod_revision = !first->deleted && first->version == 1 ? ROW_ABSENT : ROW_WANTED;
+        row->mod_revision = first->existed ? ROW_WANTED : ROW_ABSENT;
     }
     return true;
 }
@@ -178,11 +178,13 @@ static enum kv_step changes_taken(struct kv_call *call);
 static enum kv_step changes_ask(struct kv_call *call, uint64_t after)
 {
     const struct kv_span *span = &call->rebase.span;
+    struct replica_operation *operation = replica_changes_new(
+        span->from.at, span->from.n, span->to.at, span->to.n, after, CHANGES_BYTES_MAX);
 
-    return kv_submit(call,
-                     replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n,
-                                         after, CHANGES_BYTES_MAX),
-                     changes_taken);
+    if (operation != NULL) {
+        operation->changes->with_existence = call->rebase.way != REBASE_FORWARD;
+    }
+    return kv_submit(call, operation, changes_taken);
 }
 
 static enum kv_step changes_taken(struct kv_call *call)
@@ -203,7 +205,7 @@ static enum kv_step changes_taken(struct kv_call *call)
         if (!change->deleted && change->version == 0 && rebase->way != REBASE_BACK) {
             return rebase_end(call, true);
         }
-        rebase->grown += change->deleted ? -1 : change->version == 1;
+        rebase->grown += (int)!change->deleted - (int)change->existed;
     }
     if (n > 0 && rebase->way != REBASE_COUNT && !rows_rebase(rebase, found->changes, n)) {
         return kv_fail_memory(call);

@@ -3,6 +3,7 @@
 #include "lib/test.h"
 
 #include "history/archive.h"
+#include "history/history.h"
 #include "unit/history/story.h"
 
 #include <errno.h>
@@ -369,6 +370,44 @@ static void what_is_too_old_goes(void **unused)
 }
 
 /* Changes a byte of the volume. */
+static bool existed(const struct history_change *change)
+{
+    char key[40];
+    for (size_t i = story.n_changes; i > 0; i--) {
+        const struct story_change *earlier = &story.changes[i - 1];
+        if (earlier->revision < change->revision &&
+            story_key(earlier->key, key) == change->key_len &&
+            memcmp(key, change->key, change->key_len) == 0) {
+            return !earlier->record->tombstone;
+        }
+    }
+    return false;
+}
+
+static void it_tells_whether_a_key_existed_although_a_command_has_changed_it_twice(void **unused)
+{
+    (void)unused;
+    begin();
+    archive.options.bytes_max = UINT64_MAX;
+    for (size_t n_hidden = 0; n_hidden == 0;) { /* Until the last change alone would mislead */
+        struct history_changes found = {
+            .after = archive.writer.place.revision, .bytes_max = SIZE_MAX, .with_existence = true};
+        for (unsigned i = 0; i < 200; i++) {
+            assert_true(story.last + 1 < STORY_ENTRIES_MAX);
+            story_go_on(&story);
+            archive_feed();
+        }
+        assert_int_equal(history_changes_find(&archive, &found, UINT64_MAX), 0);
+        for (size_t i = 0; i < found.n; i++) {
+            const struct history_change *change = &found.changes[i];
+            assert_int_equal(change->existed, existed(change));
+            n_hidden += change->existed != (change->deleted || change->created != change->revision);
+        }
+        history_changes_free(&found);
+    }
+    end();
+}
+
 static void damage(uint64_t number, off_t offset)
 {
     char path[600];
@@ -430,6 +469,7 @@ int main(void)
         IN_FOLDER(a_crash_while_a_volume_is_finished_loses_none_of_its_entries),
         IN_FOLDER(it_begins_anew_where_it_is_told),
         IN_FOLDER(what_is_too_old_goes),
+        IN_FOLDER(it_tells_whether_a_key_existed_although_a_command_has_changed_it_twice),
         IN_FOLDER(damage_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
