@@ -138,6 +138,10 @@ foreach(source ${unit_sources})
   if(module MATCHES "^(api|http)$")
     target_link_libraries(${program} PRIVATE server_fixture)
   endif()
+  if(program STREQUAL "kv_call_test")
+    target_link_options(${program} PRIVATE LINKER:--wrap=account_reserve
+                        LINKER:--wrap=arena_take,--wrap=arena_take_zeros,--wrap=arena_copy,--wrap=arena_reserve)
+  endif()
   if(name STREQUAL "answer_fields_test")
     # It sees libh2o's connections, as src/http/h2o/answer_fields.c does.
     target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o/internal)

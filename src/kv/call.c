@@ -41,7 +41,7 @@ enum kv_step kv_next(struct kv_call *call)
         const enum kv_step step = call->resume(call);
         if (step == KV_STEP_DONE && call->error == KV_OK && call->then != NULL) {
             call->resume = call->then;
-            call->then = NULL;
+            call->then = call->again = NULL; /* A lack of memory must not repeat what is done */
             call->account.forces = call->txn.is_committed = false;
         } else if (step != KV_STEP_AGAIN) {
             return step;

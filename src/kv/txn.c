@@ -35,8 +35,8 @@ static enum kv_step plan_failed(struct kv_call *call, enum kv_error error)
 
 static bool is_same(const struct kv_read *a, const struct kv_read *b)
 {
-    return a->at == b->at && a->span.empty == b->span.empty && a->skips_hidden == b->skips_hidden &&
-           bytes_compare(a->span.from, b->span.from) == 0 &&
+    return a->at == b->at && a->span.empty == b->span.empty && a->span.single == b->span.single &&
+           a->skips_hidden == b->skips_hidden && bytes_compare(a->span.from, b->span.from) == 0 &&
            bytes_compare(a->span.to, b->span.to) == 0;
 }
 
