@@ -373,7 +373,8 @@ enum kv_step fetch_begin(struct kv_call *call)
     }
     /* The named revision may be of the entry that is being applied. A page waits for its end, and needs no
      * history for the present revision. */
-    return fetch->span.single && (fetch->at == 0 || fetch->at < fetch->present)
+    return fetch->span.single && !fetch->avoids_value &&
+                   (fetch->at == 0 || fetch->at < fetch->present)
                ? fetch_key(call, key_found)
                : rows_continue(call);
 }

@@ -23,6 +23,9 @@
 /* Of a row in an answer: the names of its members, and its numbers. */
 #define ENCODED_OVERHEAD_BYTES 192
 
+/* A look-up fetches the value, even from the cold disk. For more keys than these, that is not worth its speed. */
+#define LOOKUPS_MAX 16
+
 static enum kv_step attempt_begin(struct kv_call *call);
 static enum kv_step decide(struct kv_call *call);
 
@@ -171,6 +174,7 @@ static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *the
                                                                                    : 0,
                                  .counts = !read->skips_hidden,
                                  .wants_absence = txn->is_fresh,
+                                 .avoids_value = !read->values && txn->n_reads > LOOKUPS_MAX,
                                  .tolerates_damage = read->tolerates_damage,
                                  .ignores_changes = at == 0 && call->losses > 1,
                                  .then = then};
@@ -184,7 +188,8 @@ static void read_take(struct kv_txn *txn, const struct fetch *fetch)
     read->rows = fetch->rows;
     read->count = fetch->count;
     read->revision = fetch->revision;
-    read->has_moment = fetch->wants_absence || fetch->count > 0 || !read->span.single;
+    read->has_moment =
+        fetch->wants_absence || fetch->avoids_value || fetch->count > 0 || !read->span.single;
     read->is_inexact = fetch->is_inexact && fetch->ignores_changes;
     read->is_unreadable = fetch->is_unreadable;
     read->is_known = true;
