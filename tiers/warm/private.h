@@ -88,6 +88,9 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
 /* For resident.c, between begin and end. Returns the bytes in the map that name the root of a
  * space's tree. False: LMDB does not return them. */
 bool warm_read_tree_row(struct warm_read *read, enum tiers_space space, MDB_val *ret_row);
+/* Takes the folios of an inline value out of the resident set. The page cache keeps them, and
+ * pointers into them stay valid. */
+void warm_unmap(struct warm_read *read, const void *value, size_t value_len);
 const struct warm *warm_read_warm(const struct warm_read *read);
 
 /* For repack.c and others. Like warm_error, for errors within this transaction. If a full disk or a

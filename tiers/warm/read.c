@@ -20,6 +20,8 @@
 
 /* warm_next prefetches the leaf this many pages ahead. */
 #define LEAVES_AHEAD 4
+/* See item_take. */
+#define LONG_VALUE_BYTES (256u << 10)
 
 struct warm_read {
     struct warm *warm;
@@ -28,6 +30,8 @@ struct warm_read {
     bool cursor_fresh[WARM_SPACES]; /* Renewed for the current snapshot */
     const void *at[WARM_SPACES];    /* Last key from warm_next, in the map; NULL: none */
     struct warm_ahead ahead;
+    const void *long_value; /* The last one met, in the map; NULL: none */
+    size_t long_value_len;
     bool begun;
     uint64_t commits; /* That warm_read_refresh knows the snapshot to have */
 };
@@ -95,6 +99,21 @@ void warm_read_rest(struct warm_read *read)
     }
 }
 
+/* To read the head of an item, the kernel may map all of its value. So each long value unmaps the
+ * one before it. Else a look at many keys would add all their values to the resident set. */
+static int item_take(struct warm_read *read, const MDB_val *key, const MDB_val *data,
+                     struct warm_item *ret_item)
+{
+    if (data->mv_size >= LONG_VALUE_BYTES && data->mv_data != read->long_value) {
+        if (read->long_value != NULL) {
+            warm_unmap(read, read->long_value, read->long_value_len);
+        }
+        read->long_value = data->mv_data;
+        read->long_value_len = data->mv_size;
+    }
+    return warm_item_decode(key, data, ret_item);
+}
+
 int warm_get(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
              struct warm_item *ret_item)
 {
@@ -102,7 +121,7 @@ int warm_get(struct warm_read *read, enum tiers_space space, const void *key, si
     MDB_val lookup = warm_val(key, key_len);
     MDB_val data;
     int rc = mdb_get(read->txn, read->warm->spaces[space], &lookup, &data);
-    return rc != 0 ? warm_error(rc) : warm_item_decode(&lookup, &data, ret_item);
+    return rc != 0 ? warm_error(rc) : item_take(read, &lookup, &data, ret_item);
 }
 
 void warm_value_prefetch(const struct warm_item *item)
@@ -161,7 +180,7 @@ int warm_get_near(struct warm_read *read, enum tiers_space space, const void *ke
     MDB_val data;
     read->at[space] = NULL;
     int rc = mdb_cursor_get(cursor, &lookup, &data, MDB_SET);
-    return rc != 0 ? warm_error(rc) : warm_item_decode(&lookup, &data, ret_item);
+    return rc != 0 ? warm_error(rc) : item_take(read, &lookup, &data, ret_item);
 }
 
 /* The number of the map's page that has the key, or would have it. Behind the last key it is always
@@ -238,7 +257,7 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
         return warm_error(rc);
     }
     warm_ahead_visit(&read->ahead, data.mv_data, read->warm->page_bytes);
-    error = warm_item_decode(&key, &data, ret_item);
+    error = item_take(read, &key, &data, ret_item);
     if (error == 0) {
         *ret_key = key.mv_data;
         *ret_key_len = key.mv_size;

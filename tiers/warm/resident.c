@@ -1,4 +1,4 @@
-/* Whether a look-up in the warm index would wait for the disk: see warm_resident in warm.h.
+/* Which pages of the warm index are in memory: see warm_resident in warm.h.
  *
  * LMDB cannot tell. So this walks the tree like LMDB, from the snapshot's root, and asks the kernel
  * about each page before touching it (mincore). It remembers for one epoch which pages were in
@@ -15,6 +15,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+/* The most that one page fault maps. */
+#define FOLIO_BYTES_MAX (2u << 20)
 /* LMDB's own limit. */
 #define DEPTH_MAX 32
 /* The kernel is asked about this many pages at a time. */
@@ -199,4 +201,22 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
         page = number_get(node, 0, 6);
     }
     return false;
+}
+
+void warm_unmap(struct warm_read *read, const void *value, size_t value_len)
+{
+    const struct warm *warm = warm_read_warm(read);
+    struct lookup lookup = {.page_bytes = warm->page_bytes,
+                            .map_pages = warm->map_bytes / warm->page_bytes};
+    struct tree tree;
+    if (!tree_find(read, TIERS_SPACE_USER, &lookup, &tree)) {
+        return;
+    }
+    const size_t at = (uintptr_t)value - (uintptr_t)lookup.map;
+    const size_t first = at / FOLIO_BYTES_MAX * FOLIO_BYTES_MAX;
+    const size_t end = ((at + value_len) / FOLIO_BYTES_MAX + 1) * FOLIO_BYTES_MAX;
+    if (first < end && end <= warm->map_bytes) {
+        /* Only advice: if it fails, the pages stay mapped. */
+        (void)madvise(lookup.map + first, end - first, MADV_DONTNEED);
+    }
 }
