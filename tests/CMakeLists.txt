@@ -208,7 +208,7 @@ target_link_options(tierkvd_broken PRIVATE LINKER:--wrap=driver_read,--wrap=driv
 foreach(source ${integration_sources})
   get_filename_component(name ${source} NAME_WE)
   # A sanitizer needs many times the memory that the test allows a node.
-  if(name STREQUAL "memory_test" AND TIERKV_SANITIZE)
+  if(name MATCHES "^memory(_mix)?_test$" AND TIERKV_SANITIZE)
     continue()
   endif()
   add_executable(integration_${name} ${source})
@@ -232,7 +232,7 @@ foreach(source ${integration_sources})
   set_tests_properties(integration/${name} PROPERTIES LABELS integration TIMEOUT ${time_max_s}
                        ENVIRONMENT "${environment}")
   # They keep their nodes under load.
-  if(name MATCHES "^(backup.*|crash|full_disk|history|hosts|memory|peers_tls|tiers|vanish|versions|watch)_test$")
+  if(name MATCHES "^(backup.*|crash|full_disk|history|hosts|memory.*|peers_tls|tiers|vanish|versions|watch)_test$")
     set_property(TEST integration/${name} PROPERTY PROCESSORS 2)
   endif()
   if(name MATCHES "crash")
