@@ -143,7 +143,7 @@ struct etcd_auth {
     bool no_password, has_permission;
     struct etcd_permission permission;
 
-    const char *password_hash; /* For auth_change.c */
+    const char *password_hash; /* For auth.c */
 
     bool enabled;
     uint64_t version;

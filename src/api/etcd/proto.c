@@ -134,11 +134,6 @@ void proto_put_bytes(struct text *text, unsigned field, struct kv_bytes bytes)
     }
 }
 
-void proto_put_string(struct text *text, unsigned field, const char *string)
-{
-    proto_put_bytes(text, field, (struct kv_bytes){string, strlen(string)});
-}
-
 /* Most inner messages are shorter than 128 bytes, so that one byte is kept free for the length. */
 size_t proto_begin(struct text *text, unsigned field)
 {

@@ -36,7 +36,6 @@ size_t proto_bytes_size(unsigned field, size_t n);
 /* These append a field. They leave out what is 0, false or empty, as the receiver assumes that. */
 void proto_put_number(struct text *text, unsigned field, uint64_t value);
 void proto_put_bytes(struct text *text, unsigned field, struct kv_bytes bytes);
-void proto_put_string(struct text *text, unsigned field, const char *string);
 /* The fields between these two calls are those of an inner message, which is never left out. proto_end gets
  * what proto_begin has returned. */
 size_t proto_begin(struct text *text, unsigned field);

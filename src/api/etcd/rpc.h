@@ -26,7 +26,7 @@ void rpc_call_closed(struct grpc_call *call);
 /* Of a method that is answered or refused at once. */
 void rpc_answer_message(struct grpc_call *call, const void *bytes, size_t n);
 
-/* The streams in rpc_watch.c and rpc_lease.c. */
+/* The streams in rpc_streams.c. */
 #define RPC_WATCH_PATH      "/etcdserverpb.Watch/Watch"
 #define RPC_KEEP_ALIVE_PATH "/etcdserverpb.Lease/LeaseKeepAlive"
 extern const struct grpc_method rpc_watch, rpc_keep_alive;

@@ -6,7 +6,7 @@
 #include "api/etcd/json_write.h"
 #include "api/etcd/renewals.h"
 #include "api/etcd/rights.h"
-#include "api/etcd/watch_json.h"
+#include "api/etcd/watch.h"
 #include "http/websocket.h"
 #include "security/token.h"
 

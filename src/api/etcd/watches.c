@@ -5,10 +5,9 @@
  *
  * Failures: a watch whose changes are gone is canceled. If they cannot be read, the stream ends, and the
  * client goes on with another one. */
-#include "api/etcd/watches_private.h"
+#include "api/etcd/watches.h"
 
 #include "api/etcd/call.h"
-#include "api/etcd/watch_events.h"
 #include "base/clock.h"
 #include "kv/span.h"
 
@@ -19,6 +18,227 @@
 #define RELEASED_MAX       4
 /* Of refused watches whose answers the client has not read */
 #define REFUSED_MAX 1000
+
+#define REASON_DENIED      "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
+#define REASON_NO_IDENTITY "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
+
+struct watch {
+    struct subscriber subscriber; /* First */
+    struct watches *watches;
+    struct watch *next; /* In its bucket */
+    h2o_linklist_t turn;
+    bool listed; /* By its id. Else it is over, but has yet to say so */
+    int64_t id;
+    struct watch_filter filter;
+    uint64_t sent_ms;
+    uint64_t revision;         /* For the header of `created` and `canceled` */
+    uint64_t compact_revision; /* Why it is canceled; or 0 */
+    bool denied;               /* It is canceled, since its right has ended */
+    const char *refused;       /* Why it was not created; or NULL. Then it does not count */
+    bool progress_notify, fragment;
+    bool subscribed;
+    bool tells_created, tells_canceled, tells_progress;
+    bool has_page; /* Which found no room */
+    bool released; /* It reads that page again */
+};
+
+/* ---- By id ---- */
+
+static struct watch **bucket_of(const struct watches *watches, int64_t id)
+{
+    uint64_t mixed = (uint64_t)id * 0x9e3779b97f4a7c15;
+    return &watches->buckets[(mixed >> 32) & (watches->n_buckets - 1)];
+}
+
+/* NULL: there is none. */
+static struct watch *watch_find(const struct watches *watches, int64_t id)
+{
+    struct watch *watch = *bucket_of(watches, id);
+    while (watch != NULL && watch->id != id) {
+        watch = watch->next;
+    }
+    return watch;
+}
+
+/* Without memory the chains become longer. */
+static void buckets_grow(struct watches *watches)
+{
+    size_t n = 4 * watches->n_buckets;
+    struct watch **old = watches->buckets, **grown = calloc(n, sizeof(*grown));
+    if (grown == NULL) {
+        return;
+    }
+    size_t n_old = watches->n_buckets;
+    watches->buckets = grown;
+    watches->n_buckets = n;
+    for (size_t i = 0; i < n_old; i++) {
+        for (struct watch *watch = old[i], *next; watch != NULL; watch = next) {
+            struct watch **bucket = bucket_of(watches, watch->id);
+            next = watch->next;
+            watch->next = *bucket;
+            *bucket = watch;
+        }
+    }
+    if (old != &watches->bucket) {
+        free(old);
+    }
+}
+
+static void watch_list(struct watches *watches, struct watch *watch)
+{
+    if (watches->n++ >= 2 * watches->n_buckets) {
+        buckets_grow(watches);
+    }
+    struct watch **bucket = bucket_of(watches, watch->id);
+    watch->next = *bucket;
+    *bucket = watch;
+    watch->listed = true;
+}
+
+static void watch_unlist(struct watch *watch)
+{
+    struct watches *watches = watch->watches;
+    struct watch **at = bucket_of(watches, watch->id);
+
+    while (watch->listed && *at != watch) {
+        at = &(*at)->next;
+    }
+    if (watch->listed) {
+        *at = watch->next;
+        watch->listed = false;
+        watches->n--;
+    }
+}
+
+/* ---- Rights ---- */
+
+/* Earlier values are no changes, so that they need the right read, too. */
+static enum verdict previous_check(struct watch *watch, const struct range_keys *keys)
+{
+    const struct watches *watches = watch->watches;
+
+    return watch->filter.prev_kv
+               ? caller_check(watches->loop, watches->caller, RIGHT_READ, subscriber_scope(keys))
+               : VERDICT_ALLOWED;
+}
+
+/* Of an open watch, as subscriber_check(). */
+static int watch_check(struct watch *watch)
+{
+    const int refusal = subscriber_check(&watch->subscriber);
+
+    if (refusal != 0 || !watch->filter.prev_kv) {
+        return refusal;
+    }
+    const enum verdict verdict = previous_check(watch, watcher_keys(&watch->subscriber.watcher));
+    return verdict == VERDICT_ALLOWED   ? 0
+           : verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
+                                        : SUBSCRIBER_DENIED;
+}
+
+/* Why the caller may not begin the watch. NULL: it may. */
+static const char *watch_refusal(struct watch *watch, const struct range_keys *keys)
+{
+    const struct watches *watches = watch->watches;
+    enum verdict verdict =
+        caller_check(watches->loop, watches->caller, RIGHT_WATCH, subscriber_scope(keys));
+
+    verdict = verdict == VERDICT_ALLOWED ? previous_check(watch, keys) : verdict;
+    return verdict == VERDICT_ALLOWED   ? NULL
+           : verdict == VERDICT_UNKNOWN ? REASON_NO_IDENTITY
+                                        : REASON_DENIED;
+}
+
+/* Whether the caller must show another identity before it begins a watch. */
+static bool watches_identity_has_ended(const struct watches *watches)
+{
+    const struct grants *grants = loop_grants(watches->loop);
+    const struct client_identity *identity = &watches->caller->identity;
+
+    return identity_is_checked(grants, identity) &&
+           (!identity_holds(grants, identity) || clock_wall_ms() >= watches->login_until_ms);
+}
+
+/* ---- Progress ---- */
+
+/* Whether a client that heard of this revision would resume the watch before its start. */
+static bool watch_starts_later(const struct watch *watch, uint64_t revision)
+{
+    return watch->filter.start > revision + 1;
+}
+
+static bool any_starts_later(const struct watches *watches, uint64_t revision)
+{
+    for (size_t i = 0; i < watches->n_buckets; i++) {
+        for (const struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
+            if (watch_starts_later(watch, revision)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Whether the client has got everything up to that revision. It may have got more. */
+static bool has_caught_up(struct watches *watches, uint64_t *revision)
+{
+    uint64_t least = UINT64_MAX;
+
+    if (watches->lagging != NULL &&
+        !subscriber_has_seen(&watches->lagging->subscriber, *revision)) {
+        return false;
+    }
+    for (size_t i = 0; i < watches->n_buckets; i++) {
+        for (const struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
+            uint64_t seen = subscriber_revision(&watch->subscriber);
+            least = seen < least ? seen : least;
+            if (!subscriber_has_seen(&watch->subscriber, *revision)) {
+                watches->lagging = watch;
+                return false;
+            }
+        }
+    }
+    *revision = least != UINT64_MAX && least > *revision ? least : *revision;
+    return true;
+}
+
+static void watches_progress(struct watches *watches);
+
+static bool progress_look(void *owner, uint64_t revision)
+{
+    struct watches *watches = owner;
+    bool asks_again = watches->asks_again;
+
+    if (revision == 0) {
+        watches->catch_up = NULL;
+        watches->asks_again = true; /* In watches_look() */
+        return true;
+    }
+    if (!watches->form->has_room(watches) || watches->fragments != NULL ||
+        !h2o_linklist_is_empty(&watches->turns) || !has_caught_up(watches, &revision)) {
+        return false;
+    }
+    watches->catch_up = NULL;
+    watches->asks_again = any_starts_later(watches, revision);
+    if (watches->asks_again) {
+        return true;
+    }
+    if (asks_again) {
+        watches_progress(watches);
+    }
+    watches->form->send(watches, &(struct etcd_watch_answer){.revision = revision, .watch_id = -1});
+    return true;
+}
+
+static void watches_progress(struct watches *watches)
+{
+    if (watches->catch_up == NULL) {
+        watches->catch_up = catch_up_new(watches->loop, progress_look, watches);
+        watches->asks_again = watches->catch_up == NULL;
+    } else {
+        watches->asks_again = true;
+    }
+}
 
 /* ---- Turns ---- */
 

@@ -12,6 +12,11 @@ static struct kv_bytes bytes_of(const struct text *text)
     return (struct kv_bytes){text->bytes, text->n};
 }
 
+static void string_put(struct text *text, unsigned field, const char *string)
+{
+    proto_put_bytes(text, field, (struct kv_bytes){string, strlen(string)});
+}
+
 static void numbers_of_all_sizes_come_back(void **state)
 {
     for (unsigned bits = 0; bits <= 64; bits++) {
@@ -36,10 +41,10 @@ static void the_last_of_a_repeated_field_counts(void **state)
     struct proto_reader reader = {0};
     struct text text = {0};
     struct kv_put put;
-    proto_put_string(&text, 1, "a");
+    string_put(&text, 1, "a");
     proto_put_number(&text, 3, 7);
-    proto_put_string(&text, 99, "later"); /* Of a later version */
-    proto_put_string(&text, 1, "b");
+    string_put(&text, 99, "later"); /* Of a later version */
+    string_put(&text, 1, "b");
     proto_read(&reader, &etcd_put_request, bytes_of(&text), &put);
     assert_int_equal(reader.code, 0);
     assert_int_equal(put.key.n, 1);
@@ -85,8 +90,8 @@ static void a_known_field_of_another_type_is_refused(void **state)
 static void a_message_that_is_cut_off_is_refused(void **state)
 {
     struct text text = {0};
-    proto_put_string(&text, 1, "key");
-    proto_put_string(&text, 2, "value");
+    string_put(&text, 1, "key");
+    string_put(&text, 2, "value");
     for (size_t n = 0; n <= text.n; n++) {
         struct proto_reader reader = {0};
         struct kv_put put;
