@@ -3,66 +3,82 @@
 
 #include "api/access/access.h"
 #include "api/consul/consul.h"
-#include "api/consul/rights.h"
 #include "api/etcd/etcd.h"
 #include "api/etcd/rights.h"
 #include "api/native/history.h"
-#include "api/native/key_wait.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
-#include "api/native/list.h"
 #include "api/native/lock.h"
 #include "api/native/txn.h"
-#include "api/native/value_answer.h"
 #include "api/native/watch.h"
 #include "api/ops/backup.h"
 #include "api/ops/members.h"
 #include "api/ops/status.h"
 #include "api/ops/tiers.h"
-#include "api/rights.h"
 #include "http/api.h"
+#include "http/gate.h"
 #include "http/preferences.h"
 #include "http/respond.h"
+#include "kv/lease_rule.h"
 
 #include <string.h>
 
-struct route {
-    const char *path;
-    const char *allow; /* Methods, for the Allow header */
-    void (*endpoint)(h2o_req_t *req, struct loop *loop);
-};
-
-static const struct route routes[] = {
-    {"/backup", "GET", backup_endpoint},
-    {"/join", "POST", join_endpoint},
-    {"/observers", "POST", observers_endpoint},
-    {"/members", "GET, HEAD", members_endpoint},
-    {"/status", "GET, HEAD", status_endpoint},
-    {"/watch", "GET, HEAD", watch_endpoint},
-    {"/txn", "POST", txn_endpoint},
-    {"/metrics", "GET, HEAD", metrics_endpoint},
-    {"/livez", "GET, HEAD", livez_endpoint},
-    {"/readyz", "GET, HEAD", readyz_endpoint},
-    {"/leader", "GET, HEAD", leader_endpoint},
-    {"/transfer", "POST", transfer_endpoint},
-    {"/auth", "GET, HEAD, PUT", auth_endpoint},
-    {"/login", "POST", login_endpoint},
-    {"/whoami", "GET, HEAD", whoami_endpoint},
-    {"/whoami/password", "PUT", own_password_endpoint},
-    {"/tiers", "GET, HEAD", tiers_endpoint},
-    {"/tiers/curve", "GET, HEAD", tiers_curve_endpoint},
-    {"/tiers/cost", "GET, HEAD", tiers_cost_endpoint},
-};
-
-static const struct route_rights *rights_of(const char *path, size_t length)
+static void unknown(h2o_req_t *req, struct loop *loop)
 {
-    if (length > 1 && path[1] == 'k') { /* Most requests */
-        return &native_rights;
-    }
-    return consul_has_path(path, length) ? &consul_rights
-           : etcd_has_path(path, length) ? &etcd_rights
-                                         : &native_rights;
+    respond_error(req, loop, 404, "no_such_path", "there is nothing at this path", OUTCOME_NONE);
 }
+
+static void member_below(h2o_req_t *req, struct loop *loop, const char *rest, size_t length)
+{
+    if (length > 0) {
+        member_endpoint(req, loop, rest, length);
+    } else {
+        unknown(req, loop);
+    }
+}
+
+#define READS      "GET, HEAD"
+#define TXN_RIGHTS (RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK)
+
+/* The most frequent requests come first. */
+/* clang-format off */
+static const struct route rows[] = {
+    {ROUTE_BELOW("/key/"),         .methods = READS,  .rights = RIGHT_READ,    .rest_handler = key_endpoint, .passes_on = true},
+    {ROUTE_BELOW("/key/"),                            .rights = RIGHT_WRITE,   .rest_handler = key_endpoint},
+    {ROUTE_AT("/key"),             .methods = READS,  .rights = RIGHT_READ,    .handler = keys_endpoint, .passes_on = true},
+    {ROUTE_AT("/key"),                                .rights = RIGHT_WRITE,   .handler = keys_endpoint},
+    {ROUTE_AT("/txn"),             .methods = "POST", .rights = TXN_RIGHTS,    .handler = txn_endpoint},
+    {ROUTE_AT("/watch"),           .methods = READS,  .rights = RIGHT_WATCH,   .handler = watch_endpoint},
+    {ROUTE_BELOW("/history/"),     .methods = READS,  .rights = RIGHT_READ,    .rest_handler = history_endpoint},
+    {ROUTE_BELOW("/lock/"),  .methods = "POST, DELETE", .rights = RIGHT_LOCK,  .rest_handler = lock_endpoint},
+    {ROUTE_AT("/lease"),                              .rights = LEASE_RIGHTS,  .rest_handler = lease_endpoint},
+    {ROUTE_BELOW("/lease/"),                          .rights = LEASE_RIGHTS,  .rest_handler = lease_endpoint},
+
+    {ROUTE_AT("/livez"),           .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = livez_endpoint},
+    {ROUTE_AT("/readyz"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = readyz_endpoint},
+    {ROUTE_AT("/leader"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = leader_endpoint},
+    {ROUTE_AT("/status"),          .methods = READS,  .rights = RIGHT_MONITOR, .handler = status_endpoint},
+    {ROUTE_AT("/metrics"),         .methods = READS,  .rights = RIGHT_MONITOR, .handler = metrics_endpoint},
+    {ROUTE_AT("/members"),         .methods = READS,  .rights = RIGHT_MONITOR, .handler = members_endpoint},
+    {ROUTE_AT("/tiers"),           .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_endpoint},
+    {ROUTE_AT("/tiers/curve"),     .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_curve_endpoint},
+    {ROUTE_AT("/tiers/cost"),      .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_cost_endpoint},
+    {ROUTE_AT("/join"),            .methods = "POST", .rights = RIGHT_JOIN,    .handler = join_endpoint},
+    {ROUTE_AT("/observers"),       .methods = "POST", .rights = RIGHT_JOIN,    .handler = observers_endpoint},
+    {ROUTE_BELOW("/members/"),                        .rights = RIGHT_ADMIN,   .rest_handler = member_below},
+    {ROUTE_AT("/transfer"),        .methods = "POST", .rights = RIGHT_ADMIN,   .handler = transfer_endpoint},
+    {ROUTE_AT("/backup"),          .methods = "GET",  .rights = RIGHT_ADMIN,   .handler = backup_endpoint},
+
+    {ROUTE_AT("/login"),           .methods = "POST", .rights = RIGHTS_PUBLIC, .handler = login_endpoint},
+    {ROUTE_AT("/whoami"),          .methods = READS,  .rights = RIGHT_SELF,    .handler = whoami_endpoint},
+    {ROUTE_AT("/whoami/password"), .methods = "PUT",  .rights = RIGHT_SELF,    .handler = own_password_endpoint},
+    {ROUTE_AT("/auth"),     .methods = READS ", PUT", .rights = RIGHT_ADMIN,   .handler = auth_endpoint},
+    {ROUTE_AT("/users"),                              .rights = RIGHT_ADMIN,   .rest_handler = users_endpoint},
+    {ROUTE_BELOW("/users/"),                          .rights = RIGHT_ADMIN,   .rest_handler = users_endpoint},
+    {ROUTE_AT("/roles"),                              .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
+    {ROUTE_BELOW("/roles/"),                          .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
+};
+/* clang-format on */
 
 /* Whether the path is this one, or below it. */
 static bool is_within(const char *path, size_t length, const char *folder)
@@ -80,15 +96,15 @@ static bool has_header(const h2o_req_t *req, const h2o_token_t *name)
 static bool puts_into(const h2o_req_t *req, const char *path, size_t length, const char *folder)
 {
     const size_t n = strlen(folder) + 1;
-    return gate_method_is_in(req->method, "PUT") && length > n && is_within(path, length, folder) &&
-           memchr(path + n, '/', length - n) == NULL;
+    return route_method_is_in(req->method, "PUT") && length > n &&
+           is_within(path, length, folder) && memchr(path + n, '/', length - n) == NULL;
 }
 
 /* Only keys have an ETag, and only users and roles take a star besides. A client may rely on its
  * condition, so no route ignores one. False: the request was answered. */
 static bool conditions_admit(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    if (gate_method_is_in(req->method, "GET, HEAD")) {
+    if (route_method_is_in(req->method, "GET, HEAD")) {
         if (preferences_match_holds(req, 0)) {
             return true;
         }
@@ -112,78 +128,33 @@ static bool conditions_admit(h2o_req_t *req, struct loop *loop, const char *path
     return false;
 }
 
-/* The paths of the native API, but for that of one key. */
-static void other_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
-    if (length == 4 && memcmp(path, "/key", 4) == 0 && list_is_asked(req)) {
-        list_endpoint(req, loop);
+    const bool is_one_key = route->rest_handler == key_endpoint && path.len > route->path_length;
+
+    if (!is_one_key && !conditions_admit(req, loop, path.base, path.len)) {
         return;
     }
-    if (is_within(path, length, "/key")) {
-        key_endpoint(req, loop, path + 4, length - 4);
-        return;
+    if (route_takes(route, req->method)) {
+        route_call(req, loop, route, path);
+    } else {
+        respond_not_allowed(req, loop, route->methods);
     }
-    if (length >= 9 && memcmp(path, "/history/", 9) == 0) {
-        if (gate_method_is_in(req->method, "GET, HEAD")) {
-            history_endpoint(req, loop, path + 9, length - 9);
-        } else {
-            respond_not_allowed(req, loop, "GET, HEAD");
-        }
-        return;
-    }
-    if (is_within(path, length, "/lease")) {
-        lease_endpoint(req, loop, path + 6, length - 6);
-        return;
-    }
-    if (length >= 6 && memcmp(path, "/lock/", 6) == 0) {
-        lock_endpoint(req, loop, path + 6, length - 6);
-        return;
-    }
-    if (length > 9 && memcmp(path, "/members/", 9) == 0) {
-        member_endpoint(req, loop, path + 9, length - 9);
-        return;
-    }
-    if (is_within(path, length, "/users")) {
-        users_endpoint(req, loop, path + 6, length - 6);
-        return;
-    }
-    if (is_within(path, length, "/roles")) {
-        roles_endpoint(req, loop, path + 6, length - 6);
-        return;
-    }
-    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {
-        if (!h2o_memis(path, length, routes[i].path, strlen(routes[i].path))) {
-            continue;
-        }
-        if (gate_method_is_in(req->method, routes[i].allow)) {
-            routes[i].endpoint(req, loop);
-        } else {
-            respond_not_allowed(req, loop, routes[i].allow);
-        }
-        return;
-    }
-    native_unknown(req, loop);
 }
 
-static void path_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+const struct route_table native_routes = {
+    .rows = rows, .n = sizeof(rows) / sizeof(rows[0]), .dispatch = dispatch, .unknown = unknown};
+
+/* ---- All APIs ---- */
+
+static const struct route_table *table_of(const char *path, size_t length)
 {
-    if (consul_has_path(path, length)) {
-        consul_endpoint(req, loop, path, length);
-        return;
+    if (length > 1 && path[1] == 'k') { /* Most requests */
+        return &native_routes;
     }
-    if (etcd_has_path(path, length)) {
-        etcd_endpoint(req, loop, path, length);
-        return;
-    }
-    if (length > 5 && memcmp(path, "/key/", 5) == 0) {
-        if (key_wait_is_asked(req)) {
-            key_wait_endpoint(req, loop, path + 5, length - 5);
-        } else {
-            key_endpoint(req, loop, path + 4, length - 4);
-        }
-    } else if (conditions_admit(req, loop, path, length)) {
-        other_answer(req, loop, path, length);
-    }
+    return consul_has_path(path, length) ? &consul_routes
+           : etcd_has_path(path, length) ? &etcd_rights
+                                         : &native_routes;
 }
 
 static bool error_answer(h2o_req_t *req, struct loop *loop, int status, const char *code,
@@ -194,26 +165,21 @@ static bool error_answer(h2o_req_t *req, struct loop *loop, int status, const ch
                              etcd_answer_error(req, loop, status, code, message));
 }
 
-const struct http_api api_routes = {.rights = rights_of,
-                                    .answer = path_answer,
-                                    .answer_read = value_answer,
-                                    .answer_error = error_answer};
+const struct http_api api_routes = {.table_of = table_of, .answer_error = error_answer};
 
-static void probe_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+static bool probe_admit(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
 {
     static const char *const probes[] = {"/livez", "/readyz", "/status", "/metrics"};
     for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]); i++) {
-        if (h2o_memis(path, length, probes[i], strlen(probes[i]))) {
-            path_answer(req, loop, path, length);
-            return;
+        if (h2o_memis(path.base, path.len, probes[i], strlen(probes[i]))) {
+            return true;
         }
     }
     respond_unavailable(req, loop, "no_leader",
                         replica_obstacle_sentence(REPLICA_OBSTACLE_WRONG_DATA),
                         OUTCOME_NOT_APPLIED);
+    return false;
 }
 
-const struct http_api api_probes = {.rights = rights_of,
-                                    .answer = probe_answer,
-                                    .answer_read = value_answer,
-                                    .answer_error = error_answer};
+const struct http_api api_probes = {
+    .table_of = table_of, .admit = probe_admit, .answer_error = error_answer};

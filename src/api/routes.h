@@ -3,6 +3,9 @@
 #define TIERKV_API_ROUTES_H
 
 struct http_api;
+struct route_table;
+
+extern const struct route_table native_routes;
 
 extern const struct http_api api_routes;
 /* For a node with wrong data: only the paths that tell how it is. All others get 503. */

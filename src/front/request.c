@@ -6,7 +6,6 @@
 #include "base/metrics.h"
 #include "front/caller.h"
 #include "front/forward.h"
-#include "http/api.h"
 #include "http/respond.h"
 
 #include <assert.h>
@@ -74,7 +73,7 @@ void request_release(struct request *request)
         return;
     }
     assert(!request->listed && !request->reading);
-    free(request->change);
+    free(request->lent);
     free(request);
 }
 
@@ -421,19 +420,6 @@ static void read_trace(const struct request *request, int status, const struct t
     }
 }
 
-static void request_answer(struct request *request, int status, const struct tiers_record *record)
-{
-    struct loop *loop = request->loop;
-
-    if (request->read_replied != NULL) {
-        request->read_replied(request, status, record);
-        return;
-    }
-    loop->server->options.api->answer_read(request_take(request), loop, &request->query,
-                                           request->head, request->key, request->key_len, status,
-                                           record);
-}
-
 static void read_done(struct tiers_read *read, int status, const struct tiers_record *record)
 {
     struct request *request = read->owner;
@@ -447,7 +433,7 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
         if (request->loop->trace != NULL) {
             read_trace(request, status, record);
         }
-        request_answer(request, status, record);
+        request->read_replied(request, status, record);
     } else if (record != NULL) {
         tiers_record_release(record);
     }
@@ -488,41 +474,35 @@ void request_read(struct request *request)
     if (status == TIERS_PENDING) {
         began_reading(request);
     } else {
-        request_answer(request, status, record);
+        request->read_replied(request, status, record);
     }
 }
 
-void request_get(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
-                 const char *key, size_t key_len)
+int request_get(struct loop *loop, const char *key, size_t key_len,
+                const struct tiers_record **ret_record)
 {
-    const struct tiers_record *record = NULL;
-    struct request *request = loop->spare != NULL ? loop->spare : request_allocate(loop);
-    int status;
+    if (loop->spare == NULL && (loop->spare = request_allocate(loop)) == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    loop->spare->key = key;
+    loop->spare->key_len = key_len;
+    return read_start(loop->spare, ret_record);
+}
 
-    if (request == NULL) {
-        respond_no_memory(req, loop);
-        return;
-    }
-    request->key = key;
-    request->key_len = key_len;
-    loop->spare = request;
-    status = read_start(request, &record);
-    if (status != TIERS_PENDING) {
-        loop->server->options.api->answer_read(req, loop, query, head, key, key_len, status,
-                                               record);
-        return;
-    }
-    /* A read that needs no disk is answered even if too many requests wait. */
+/* So a read that needs no disk is answered even if too many requests wait. */
+struct request *request_new_reading(h2o_req_t *req, struct loop *loop)
+{
+    struct request *request = loop->spare;
+
     if (is_full(loop)) {
         tiers_reader_cancel(loop->reader, &request->read);
         too_many(req, loop);
-        return;
+        return NULL;
     }
     loop->spare = NULL;
-    request->query = *query;
-    request->head = head;
     request_attach(request, req);
     began_reading(request);
+    return request;
 }
 
 /* ---- Timeouts ---- */

@@ -18,7 +18,6 @@
 #define TIERKV_FRONT_REQUEST_H
 
 #include "front/loop.h"
-#include "http/uri.h"
 
 struct request {
     bool waits;     /* Neither answered nor vanished */
@@ -39,25 +38,23 @@ struct request {
     struct request *next;          /* In a batch of consistent reads */
     struct tiers_read read;
     void (*replied)(struct request *request, const struct replica_operation *operation);
-    struct replica_change *change; /* Of the membership; owned */
-    struct uri_query query;
-    bool head;       /* HEAD: no body */
+    void *lent;      /* From malloc, for an operation that borrows it. Freed with the request */
     const char *key; /* In the request's pool: valid while `req` is not NULL */
     size_t key_len;
-    /* Takes the result of request_read(), and the reference to the record. NULL: the API's
-     * answer_read does. */
+    /* Takes the result of request_read(), and the reference to the record. */
     void (*read_replied)(struct request *request, int status, const struct tiers_record *record);
-    uint64_t oldest;       /* The revision with which the history begins */
     struct runner *runner; /* That works for it, or did so last */
     void *own;             /* For the endpoint; in the request's pool */
     /* The client has gone away. `own` is still valid. May be NULL */
     void (*vanished)(struct request *request);
 };
 
-/* Answers a GET that needs no confirmation by the leader. Answers at once if no disk is needed.
- * Only a read that needs a disk waits and gets a struct request. */
-void request_get(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
-                 const char *key, size_t key_len);
+/* Reads a key as tiers_reader_get() does, without a struct request: only a read from a disk needs one.
+ * After TIERS_PENDING call request_new_reading() at once. */
+int request_get(struct loop *loop, const char *key, size_t key_len,
+                const struct tiers_record **ret_record);
+/* As request_new(), for that read. The caller sets `read_replied`. */
+struct request *request_new_reading(h2o_req_t *req, struct loop *loop);
 
 /* Returns NULL if too many requests wait, or if out of memory. The request is then answered. */
 struct request *request_new(h2o_req_t *req, struct loop *loop);

@@ -2,21 +2,13 @@
 #ifndef TIERKV_HTTP_API_H
 #define TIERKV_HTTP_API_H
 
-#include "front/loop.h"
-#include "http/uri.h"
-
-struct route_rights;
+#include "http/route.h"
 
 struct http_api {
-    /* The table of the API that the path belongs to: see gate.h. */
-    const struct route_rights *(*rights)(const char *path, size_t length);
-    /* Answers the request, now or later. `path` is as the client sent it, without the query. */
-    void (*answer)(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
-    /* Answers a read (request_get(), request_read()) with the result of the engine. Takes over the
-     * reference to the record. `key` lives in the request's pool. */
-    void (*answer_read)(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
-                        const char *key, size_t key_len, int status,
-                        const struct tiers_record *record);
+    /* The table of the API that the path belongs to. `path` is as the client sent it, without the query. */
+    const struct route_table *(*table_of)(const char *path, size_t length);
+    /* Asked last before a handler runs. False: it has answered the request. May be NULL */
+    bool (*admit)(h2o_req_t *req, struct loop *loop, h2o_iovec_t path);
     /* Answers an error in the words of the API that the path belongs to. false: it is one whose errors
      * are JSON, and nothing was sent. May be NULL */
     bool (*answer_error)(h2o_req_t *req, struct loop *loop, int status, const char *code,

@@ -11,39 +11,8 @@
 
 /* ---- Rows ---- */
 
-/* With regard to upper and lower case, which h2o_contains_token() would ignore. */
-bool gate_method_is_in(h2o_iovec_t method, const char *methods)
-{
-    while (*methods != '\0') {
-        const size_t length = strcspn(methods, ",");
-        if (h2o_memis(method.base, method.len, methods, length)) {
-            return true;
-        }
-        methods += length;
-        methods += strspn(methods, ", ");
-    }
-    return false;
-}
-
-const struct route_right *gate_row(const struct route_rights *rights, h2o_iovec_t method,
-                                   const char *path, size_t length)
-{
-    const size_t skipped = rights->prefix_length != NULL ? rights->prefix_length(path, length) : 0;
-    path += skipped;
-    length -= skipped;
-    for (const struct route_right *row = rights->rows; row < rights->rows + rights->n; row++) {
-        const bool has_rest = row->path[row->path_length - 1] == '*';
-        const size_t n = row->path_length - has_rest;
-        if ((has_rest ? length >= n : length == n) && memcmp(path, row->path, n) == 0 &&
-            (row->methods == NULL || gate_method_is_in(method, row->methods))) {
-            return row;
-        }
-    }
-    return NULL;
-}
-
-enum verdict gate_check(struct loop *loop, const struct caller *caller,
-                        const struct route_right *row, h2o_iovec_t method, h2o_iovec_t what)
+enum verdict gate_check(struct loop *loop, const struct caller *caller, const struct route *row,
+                        h2o_iovec_t method, h2o_iovec_t what)
 {
     if (row->rights == RIGHTS_PUBLIC) {
         return VERDICT_ALLOWED;
@@ -57,7 +26,7 @@ enum verdict gate_check(struct loop *loop, const struct caller *caller,
     return verdict;
 }
 
-bool gate_is_shut(struct loop *loop, const struct route_right *row)
+bool gate_is_shut(struct loop *loop, const struct route *row)
 {
     if (row->rights == RIGHTS_PUBLIC || row->rights == RIGHT_MONITOR ||
         !loop_grants(loop)->enabled) {
@@ -111,7 +80,8 @@ bool gate_basic_read(h2o_mem_pool_t *pool, h2o_iovec_t value, h2o_iovec_t *ret_n
 
 /* In the request's pool. */
 struct passing {
-    const struct route_right *row;
+    const struct route_table *table;
+    const struct route *row;
     h2o_iovec_t authorization;
 };
 
@@ -120,8 +90,11 @@ static size_t path_length(const h2o_req_t *req)
     return req->query_at == SIZE_MAX ? req->path.len : req->query_at;
 }
 
-static void route(h2o_req_t *req, struct loop *loop, const struct route_right *row)
+static void route(h2o_req_t *req, struct loop *loop, const struct passing *passing)
 {
+    const struct http_api *api = loop->server->options.api;
+    const struct route *row = passing->row;
+
     if (gate_is_shut(loop, row)) {
         respond_unavailable(
             req, loop, "no_leader",
@@ -131,10 +104,10 @@ static void route(h2o_req_t *req, struct loop *loop, const struct route_right *r
     }
     const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));
     const enum verdict verdict = gate_check(loop, caller_of(req), row, req->method, path);
-    if (verdict == VERDICT_ALLOWED) {
-        loop->server->options.api->answer(req, loop, path.base, path.len);
-    } else {
+    if (verdict != VERDICT_ALLOWED) {
         caller_refuse(req, loop, verdict, row->rights);
+    } else if (api->admit == NULL || api->admit(req, loop, path)) {
+        passing->table->dispatch(req, loop, row, path);
     }
 }
 
@@ -152,7 +125,7 @@ static void password_checked(struct request *request, const struct password_answ
     if (answer->result == LOGIN_DONE) {
         caller_remember(connection_of(req), passing->authorization, &answer->identity, UINT64_MAX);
     }
-    route(req, loop, passing->row);
+    route(req, loop, passing);
 }
 
 /* False: the field has no password. */
@@ -166,7 +139,7 @@ static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passin
     caller_identify(connection_of(req), (h2o_iovec_t){0}, caller);
     const struct grants *grants = loop_grants(loop);
     if (grants->users.n == 0 && !identity_is_checked(grants, &caller->identity)) {
-        route(req, loop, passing->row); /* The password is for a proxy */
+        route(req, loop, passing); /* The password is for a proxy */
         return true;
     }
     struct request *request = request_new(req, loop);
@@ -181,10 +154,11 @@ static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passin
 void gate_pass(h2o_req_t *req, struct loop *loop)
 {
     const size_t length = path_length(req);
-    const struct route_rights *rights = loop->server->options.api->rights(req->path.base, length);
-    struct passing passing = {.row = gate_row(rights, req->method, req->path.base, length)};
+    const struct route_table *table = loop->server->options.api->table_of(req->path.base, length);
+    struct passing passing = {.table = table,
+                              .row = route_find(table, req->method, req->path.base, length)};
     if (passing.row == NULL) {
-        rights->unknown(req, loop);
+        table->unknown(req, loop);
         return;
     }
     struct caller *caller = caller_new(req);
@@ -196,7 +170,7 @@ void gate_pass(h2o_req_t *req, struct loop *loop)
         return;
     }
     h2o_iovec_t token =
-        !is_public && rights->token_find != NULL ? rights->token_find(req) : (h2o_iovec_t){0};
+        !is_public && table->token_find != NULL ? table->token_find(req) : (h2o_iovec_t){0};
     const ssize_t at = is_public || token.len > 0
                            ? -1
                            : h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
@@ -204,7 +178,7 @@ void gate_pass(h2o_req_t *req, struct loop *loop)
         passing.authorization = req->headers.entries[at].value;
         token = gate_bearer_read(passing.authorization);
         if (caller_recall(connection_of(req), token, caller)) {
-            route(req, loop, passing.row);
+            route(req, loop, &passing);
             return;
         }
         if (password_pass(req, loop, &passing, caller)) {
@@ -212,5 +186,5 @@ void gate_pass(h2o_req_t *req, struct loop *loop)
         }
     }
     caller_identify(connection_of(req), token, caller);
-    route(req, loop, passing.row);
+    route(req, loop, &passing);
 }

@@ -5,6 +5,7 @@
 
 #include "base/blob.h"
 #include "front/request.h"
+#include "http/uri.h"
 
 #include <jansson.h>
 

@@ -1,5 +1,5 @@
 /* Each route of Consul's API needs its right, and tokens are taken and refused as by Consul. */
-#include "api/consul/rights.h"
+#include "api/consul/consul.h"
 #include "lib/naming.h"
 #include "lib/rights.h"
 
@@ -149,7 +149,7 @@ static const struct rights_probe probes[] = {
 
 static void each_route_needs_its_right(void **state)
 {
-    const struct rights_api api = {.table = &consul_rights,
+    const struct rights_api api = {.table = &consul_routes,
                                    .address = consul_address(),
                                    .token_field = "X-Consul-Token: ",
                                    .allowed = 200,

@@ -220,7 +220,7 @@ static struct rights_probe probe_of(const struct probed *call, const char *metho
                                  .own = call};
 }
 
-static void prove(const struct route_rights *table, const struct rights_probe *probes, size_t n)
+static void prove(const struct route_table *table, const struct rights_probe *probes, size_t n)
 {
     const struct rights_api api = {.table = table,
                                    .address = address,
@@ -268,9 +268,9 @@ static void each_path_and_websocket_needs_its_rights(void **state)
 }
 
 /* A wildcard stands in only for a route that is one itself. */
-static void expect_own_row(const struct route_rights *table, const char *path)
+static void expect_own_row(const struct route_table *table, const char *path)
 {
-    const struct route_right *row = gate_row(table, h2o_iovec_init("POST", 4), path, strlen(path));
+    const struct route *row = route_find(table, h2o_iovec_init("POST", 4), path, strlen(path));
 
     if (row == NULL || strcmp(row->path, path) != 0) {
         fail_msg("%s has no row", path);

@@ -1,5 +1,5 @@
 /* Each native route needs its right, on both ports that serve it. */
-#include "api/rights.h"
+#include "api/routes.h"
 #include "lib/cluster.h"
 #include "lib/port.h"
 #include "lib/rights.h"
@@ -191,7 +191,7 @@ static const struct rights_probe forms[] = {
 
 static void prove(const char *address, const struct rights_probe *probes, size_t n)
 {
-    const struct rights_api api = {.table = &native_rights,
+    const struct rights_api api = {.table = &native_routes,
                                    .address = address,
                                    .allowed = 200,
                                    .missing = 401,

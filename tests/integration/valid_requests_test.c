@@ -5,9 +5,9 @@
  * dice, but timing decides what the clients learn: a failure may take several runs to come again. */
 #include "valid_requests/clients.h"
 
-#include "api/consul/rights.h"
+#include "api/consul/consul.h"
 #include "api/etcd/rights.h"
-#include "api/rights.h"
+#include "api/routes.h"
 #include "lib/cluster.h"
 #include "lib/port.h"
 #include "lib/rights.h"
@@ -45,7 +45,7 @@ static void words_begin(uint64_t seed)
 
 /* ---- The tables of rights ---- */
 
-static size_t rows_missed(const struct route_rights *table, const struct generator *generators,
+static size_t rows_missed(const struct route_table *table, const struct generator *generators,
                           bool by_grpc)
 {
     bool *hit = calloc(table->n, sizeof(*hit));
@@ -57,8 +57,8 @@ static size_t rows_missed(const struct route_rights *table, const struct generat
         for (size_t i = 0; i < SAMPLES && pattern != NULL; i++) {
             char *line = pattern_expand(pattern), *path = line;
             const char *method = by_grpc ? "POST" : strsep(&path, " ");
-            const struct route_right *row =
-                gate_row(table, h2o_iovec_init(method, strlen(method)), path, strcspn(path, "?"));
+            const struct route *row =
+                route_find(table, h2o_iovec_init(method, strlen(method)), path, strcspn(path, "?"));
             if (row == NULL) {
                 fail_msg("%s %s has no row", method, path);
             }
@@ -79,10 +79,10 @@ static size_t rows_missed(const struct route_rights *table, const struct generat
 static void every_route_has_a_generator(void **state)
 {
     words_begin(1);
-    assert_int_equal(rows_missed(&native_rights, native_generators, false) +
+    assert_int_equal(rows_missed(&native_routes, native_generators, false) +
                          rows_missed(&etcd_rights, etcd_generators, false) +
                          rows_missed(&etcd_rpc_rights, etcd_generators, true) +
-                         rows_missed(&consul_rights, consul_generators, false),
+                         rows_missed(&consul_routes, consul_generators, false),
                      0);
 }
 

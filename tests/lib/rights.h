@@ -63,12 +63,12 @@ struct rights_probe {
     const void *own; /* For the callbacks */
 };
 
-struct route_rights;
+struct route_table;
 
 struct rights_api {
-    const struct route_rights *table; /* The product's: http/gate.h */
-    const char *address;              /* Where probes go */
-    const char *token_field;          /* The token follows it. NULL: "Authorization: Bearer " */
+    const struct route_table *table; /* The product's: http/gate.h */
+    const char *address;             /* Where probes go */
+    const char *token_field;         /* The token follows it. NULL: "Authorization: Bearer " */
     /* Statuses with enough, with no identity, with a wrong one, and with too little */
     long allowed, missing, wrong, denied;
     /* Sends a probe by another protocol. `token` is NULL for no identity. It sets `status`, and `body` and
@@ -79,7 +79,7 @@ struct rights_api {
 };
 
 /* Fails for a row of the table without a probe, and for a probe without a row. */
-void rights_expect_covered(const struct route_rights *table, const struct rights_probe *probes,
+void rights_expect_covered(const struct route_table *table, const struct rights_probe *probes,
                            size_t n);
 /* rights_expect_covered(), and then tries each probe in turn, as the user "probe":
  *

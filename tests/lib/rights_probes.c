@@ -322,15 +322,14 @@ static void probe_try(struct trial *trial)
 
 /* ---- Tables ---- */
 
-static const struct route_right *row_of(const struct route_rights *table,
-                                        const struct rights_probe *probe)
+static const struct route *row_of(const struct route_table *table, const struct rights_probe *probe)
 {
     const char *method = method_of(probe);
-    return gate_row(table, h2o_iovec_init(method, strlen(method)), probe->path,
-                    strcspn(probe->path, "?"));
+    return route_find(table, h2o_iovec_init(method, strlen(method)), probe->path,
+                      strcspn(probe->path, "?"));
 }
 
-void rights_expect_covered(const struct route_rights *table, const struct rights_probe *probes,
+void rights_expect_covered(const struct route_table *table, const struct rights_probe *probes,
                            size_t n)
 {
     size_t n_faults = 0;
@@ -340,7 +339,7 @@ void rights_expect_covered(const struct route_rights *table, const struct rights
             n_faults++;
         }
     }
-    for (const struct route_right *row = table->rows; row < table->rows + table->n; row++) {
+    for (const struct route *row = table->rows; row < table->rows + table->n; row++) {
         size_t i = 0;
         while (i < n && row_of(table, &probes[i]) != row) {
             i++;

@@ -5,7 +5,7 @@
 
 #include "front/loop.h"
 
-/* `path` is what follows /users or /roles. */
+/* `path` is what follows /users/ or /roles/. */
 void users_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 void roles_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 void auth_endpoint(h2o_req_t *req, struct loop *loop);

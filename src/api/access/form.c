@@ -25,13 +25,12 @@ bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
 bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
                     struct form_path *ret_path)
 {
-    const char *end = path + length - (length > 0 && path[length - 1] == '/');
     ret_path->n = 0;
-    while (path < end) {
-        const char *next = memchr(path + 1, '/', (size_t)(end - path - 1));
-        const size_t n = (size_t)((next != NULL ? next : end) - path - 1);
+    for (size_t at = 0; at < length;) {
+        const char *next = memchr(path + at, '/', length - at);
+        const size_t n = (next != NULL ? (size_t)(next - path) : length) - at;
         char *part = h2o_mem_alloc_pool(&req->pool, n + 1);
-        const long decoded = uri_decode(path + 1, n, part);
+        const long decoded = uri_decode(path + at, n, part);
         if (ret_path->n == FORM_PARTS_MAX || decoded < 0 ||
             !grants_name_valid(part, (size_t)decoded)) {
             respond_error(
@@ -43,7 +42,7 @@ bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t 
         }
         part[decoded] = '\0';
         ret_path->parts[ret_path->n++] = part;
-        path += 1 + n;
+        at += n + 1;
     }
     return true;
 }
@@ -72,7 +71,7 @@ bool form_members_check(h2o_req_t *req, struct loop *loop, const json_t *object,
     json_t *walked = (json_t *)(uintptr_t)object;
     for (void *at = json_object_iter(walked); at != NULL; at = json_object_iter_next(walked, at)) {
         const char *name = json_object_iter_key(at);
-        if (!gate_method_is_in(h2o_iovec_init(name, strlen(name)), members)) {
+        if (!route_method_is_in(h2o_iovec_init(name, strlen(name)), members)) {
             return form_refuse(req, loop, "%s has the member \"%.40s\"; known are: %s", place, name,
                                members);
         }

@@ -18,7 +18,7 @@ bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t 
 
 static inline bool form_method_is(const h2o_req_t *req, const char *methods)
 {
-    return gate_method_is_in(req->method, methods);
+    return route_method_is_in(req->method, methods);
 }
 /* Whether the method is one of those, and the request has no query. */
 bool form_is_taken(h2o_req_t *req, struct loop *loop, const char *methods);

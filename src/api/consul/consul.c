@@ -5,9 +5,12 @@
 #include "api/consul/answer.h"
 #include "api/consul/kv.h"
 #include "api/consul/naming/endpoints.h"
+#include "api/consul/query.h"
 #include "api/consul/session.h"
 #include "api/consul/status.h"
 #include "api/consul/txn.h"
+#include "http/gate.h"
+#include "kv/lease_rule.h"
 
 #include <string.h>
 
@@ -38,50 +41,104 @@ bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const ch
     return true;
 }
 
-static const struct {
-    const char *path, *method;
-    void (*endpoint)(h2o_req_t *req, struct loop *loop);
-} routes[] = {
-    {"/v1/status/leader", "GET", status_leader_endpoint},
-    {"/v1/status/peers", "GET", status_peers_endpoint},
-    {"/v1/agent/self", "GET", agent_self_endpoint},
-    {"/v1/agent/members", "GET", agent_members_endpoint},
-    {"/v1/catalog/datacenters", "GET", datacenters_endpoint},
-    {"/v1/txn", "PUT", consul_txn_endpoint},
-};
+/* For the naming service: see struct naming_route. */
+#define NAMING(methods_, rights_, ...)                                                             \
+    .methods = (methods_), .rights = (rights_), .space = GRANT_SERVICES,                           \
+    .own = &(const struct naming_route)                                                            \
+    {                                                                                              \
+        __VA_ARGS__                                                                                \
+    }
+#define READS(...)           NAMING("GET", RIGHT_READ, __VA_ARGS__)
+#define WRITES(methods, ...) NAMING(methods, RIGHT_WRITE, __VA_ARGS__, 0)
 
-void consul_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
-{
+/* clang-format off */
+static const struct route rows[] = {
+    {ROUTE_BELOW("/v1/kv/"), .methods = "GET",    .rights = RIGHT_READ,  .rest_handler = kv_endpoint, .passes_on = true},
+    {ROUTE_BELOW("/v1/kv/"), .methods = "DELETE", .rights = RIGHT_WRITE, .rest_handler = kv_endpoint, .passes_on = true},
+    {ROUTE_BELOW("/v1/kv/"), .rights = RIGHT_WRITE | RIGHT_LOCK,         .rest_handler = kv_endpoint},
     /* Consul redirects this path to the empty prefix, and clients then ask by GET. */
-    if (h2o_memis(path, length, H2O_STRLIT("/v1/kv")) &&
-        h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"))) {
-        kv_endpoint(req, loop, path + length, 0);
-        return;
+    {ROUTE_AT("/v1/kv"),     .methods = "GET",    .rights = RIGHT_READ,  .rest_handler = kv_endpoint, .passes_on = true},
+    {ROUTE_AT("/v1/txn"),    .methods = "PUT",    .rights = RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK, .handler = consul_txn_endpoint},
+
+    {ROUTE_AT("/v1/session/create"),      .methods = "PUT", .rights = LEASE_RIGHTS,         .handler = session_create_endpoint},
+    {ROUTE_BELOW("/v1/session/renew/"),   .methods = "PUT", .rights = LEASE_RIGHTS,         .rest_handler = session_renew_endpoint},
+    {ROUTE_BELOW("/v1/session/destroy/"), .methods = "PUT", .rights = LEASE_RIGHTS,         .rest_handler = session_destroy_endpoint},
+    {ROUTE_BELOW("/v1/session/info/"),    .methods = "GET", .rights = LEASE_RIGHTS_TO_LOOK, .rest_handler = session_info_endpoint},
+    {ROUTE_AT("/v1/session/list"),        .methods = "GET", .rights = LEASE_RIGHTS_TO_LOOK, .handler = session_list_endpoint},
+    {ROUTE_BELOW("/v1/session/node/"),    .methods = "GET", .rights = LEASE_RIGHTS_TO_LOOK, .rest_handler = session_node_endpoint},
+
+    /* Older clients send heartbeats and deregistrations by GET. */
+    {ROUTE_BELOW("/v1/agent/check/pass/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_PASSING)},
+    {ROUTE_BELOW("/v1/agent/check/warn/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_WARNING)},
+    {ROUTE_BELOW("/v1/agent/check/fail/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_CRITICAL)},
+    {ROUTE_BELOW("/v1/agent/check/update/"),        WRITES("PUT", "check ID", naming_check_update, 0)},
+    {ROUTE_AT("/v1/agent/check/register"),          WRITES("PUT", NULL, naming_check_register, 0)},
+    {ROUTE_BELOW("/v1/agent/check/deregister/"),    WRITES("GET,PUT", "check ID", naming_item_deregister, NAMING_CHECK)},
+    {ROUTE_AT("/v1/agent/service/register"),        WRITES("PUT", NULL, naming_service_register, 0)},
+    {ROUTE_BELOW("/v1/agent/service/deregister/"),  WRITES("GET,PUT", "service ID", naming_item_deregister, NAMING_SERVICE)},
+    {ROUTE_BELOW("/v1/agent/service/maintenance/"), WRITES("PUT", "service ID", naming_maintenance_set, 0)},
+    {ROUTE_AT("/v1/agent/maintenance"),             WRITES("PUT", NULL, naming_maintenance_set, 0)},
+    {ROUTE_AT("/v1/catalog/register"),              WRITES("PUT", NULL, naming_catalog_register, 0)},
+    {ROUTE_AT("/v1/catalog/deregister"),            WRITES("PUT", NULL, naming_catalog_deregister, 0)},
+
+    {ROUTE_BELOW("/v1/agent/service/"),             READS("service ID", naming_agent_get, NAMING_OF_NODE_SERVICES, RENDER_SERVICE)},
+    {ROUTE_AT("/v1/agent/services"),                READS(NULL, naming_agent_get, NAMING_OF_NODE_SERVICES, RENDER_SERVICES_BY_ID)},
+    {ROUTE_AT("/v1/agent/checks"),                  READS(NULL, naming_agent_get, NAMING_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID)},
+    {ROUTE_AT("/v1/catalog/nodes"),                 READS(NULL, naming_catalog_get, NAMING_OF_NODES, RENDER_NODES)},
+    {ROUTE_BELOW("/v1/catalog/node/"),              READS("node name", naming_catalog_get, NAMING_OF_NODE_SERVICES, RENDER_NODE)},
+    {ROUTE_BELOW("/v1/catalog/node-services/"),     READS("node name", naming_catalog_get, NAMING_OF_NODE_SERVICES, RENDER_NODE_WITH_LIST)},
+    {ROUTE_AT("/v1/catalog/services"),              READS(NULL, naming_catalog_get, NAMING_OF_SERVICES, RENDER_NAMES)},
+    {ROUTE_BELOW("/v1/catalog/service/"),           READS("service name", naming_catalog_get, NAMING_OF_INSTANCES, RENDER_INSTANCES)},
+    {ROUTE_BELOW("/v1/health/service/"),            READS("service name", naming_catalog_get, NAMING_OF_HEALTH, RENDER_HEALTH)},
+    {ROUTE_BELOW("/v1/health/checks/"),             READS("service name", naming_catalog_get, NAMING_OF_SERVICE_CHECKS, RENDER_CHECKS)},
+    {ROUTE_BELOW("/v1/health/node/"),               READS("node name", naming_catalog_get, NAMING_OF_NODE_CHECKS, RENDER_CHECKS)},
+    {ROUTE_BELOW("/v1/health/state/"),              READS("check state", naming_state_get, NAMING_OF_CHECKS, RENDER_CHECKS)},
+    {ROUTE_BELOW("/v1/agent/health/service/id/"),   READS("service ID", naming_verdict_get, 0, RENDER_VERDICT)},
+    {ROUTE_BELOW("/v1/agent/health/service/name/"), READS("service name", naming_verdict_get, 0, RENDER_VERDICTS)},
+
+    /* Programs that discover services ask for the data centre first, also without a token. */
+    {ROUTE_AT("/v1/agent/self"),          .methods = "GET", .rights = RIGHT_SELF | RIGHT_READ | RIGHT_MONITOR,
+                                          .space = GRANT_SERVICES,                   .handler = agent_self_endpoint},
+    {ROUTE_AT("/v1/agent/members"),       .methods = "GET", .rights = RIGHT_MONITOR, .handler = agent_members_endpoint},
+    {ROUTE_AT("/v1/acl/token/self"),                        .rights = RIGHT_SELF,    .handler = acl_self_endpoint},
+    {ROUTE_AT("/v1/status/leader"),       .methods = "GET", .rights = RIGHTS_PUBLIC, .handler = status_leader_endpoint},
+    {ROUTE_AT("/v1/status/peers"),        .methods = "GET", .rights = RIGHTS_PUBLIC, .handler = status_peers_endpoint},
+    {ROUTE_AT("/v1/catalog/datacenters"), .methods = "GET", .rights = RIGHTS_PUBLIC, .handler = datacenters_endpoint},
+};
+/* clang-format on */
+
+static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+{
+    if (route->own != NULL) {
+        naming_endpoint(req, loop, route, path);
+    } else if (route_takes(route, req->method)) {
+        route_call(req, loop, route, path);
+    } else {
+        answer_not_allowed(req, loop, route->methods);
     }
-    if (begins_with(path, length, "/v1/kv/")) {
-        kv_endpoint(req, loop, path + strlen("/v1/kv/"), length - strlen("/v1/kv/"));
-        return;
-    }
-    if (begins_with(path, length, "/v1/session/")) {
-        session_endpoint(req, loop, path + strlen("/v1/session/"), length - strlen("/v1/session/"));
-        return;
-    }
-    if (h2o_memis(path, length, H2O_STRLIT("/v1/acl/token/self"))) {
-        acl_self_endpoint(req, loop);
-        return;
-    }
-    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {
-        if (!h2o_memis(path, length, routes[i].path, strlen(routes[i].path))) {
-            continue;
-        }
-        if (h2o_memis(req->method.base, req->method.len, routes[i].method, 3)) {
-            routes[i].endpoint(req, loop);
-        } else {
-            answer_not_allowed(req, loop, routes[i].method);
-        }
-        return;
-    }
-    if (!naming_endpoint(req, loop, path, length)) {
+}
+
+/* In Consul's order. */
+static h2o_iovec_t token_find(h2o_req_t *req)
+{
+    const h2o_iovec_t token = query_value(req, "token");
+    const ssize_t at = token.len == 0
+                           ? h2o_find_header_by_str(&req->headers, H2O_STRLIT("x-consul-token"), -1)
+                           : -1;
+    return at != -1 ? req->headers.entries[at].value : token;
+}
+
+static void unknown(h2o_req_t *req, struct loop *loop)
+{
+    if (h2o_strstr(req->path.base, req->path.len, H2O_STRLIT("/v1/acl/")) == 0) {
+        acl_other_endpoint(req, loop);
+    } else {
         answer_text(req, loop, 404, "");
     }
 }
+
+const struct route_table consul_routes = {.rows = rows,
+                                          .n = sizeof(rows) / sizeof(rows[0]),
+                                          .token_find = token_find,
+                                          .dispatch = dispatch,
+                                          .unknown = unknown};

@@ -3,11 +3,12 @@
 #ifndef TIERKV_API_CONSUL_CONSUL_H
 #define TIERKV_API_CONSUL_CONSUL_H
 
-#include "front/loop.h"
+#include "http/route.h"
+
+extern const struct route_table consul_routes;
 
 /* Whether the path belongs to this API. */
 bool consul_has_path(const char *path, size_t length);
-void consul_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 /* For struct http_api. */
 bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                          const char *message);

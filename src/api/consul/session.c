@@ -301,59 +301,77 @@ static void session_destroy(struct request *request)
     runner_run(runner);
 }
 
-static const struct {
-    const char *path; /* A path that ends with a slash has an argument */
-    const char *method;
-    void (*begin)(struct request *request);
-} routes[] = {
-    {"create", "PUT", session_create},    {"renew/", "PUT", session_renew},
-    {"destroy/", "PUT", session_destroy}, {"info/", "GET", info_read},
-    {"list", "GET", list_read},           {"node/", "GET", list_read},
-};
+/* ---- Endpoints ---- */
 
-static void begin(h2o_req_t *req, struct loop *loop, size_t route, struct session *session)
+/* Decodes the rest of the path. If it is empty or malformed, the request is answered with `missing`, and NULL
+ * is returned. `missing` NULL: the path has no rest. */
+static struct session *session_new(h2o_req_t *req, struct loop *loop, const char *rest,
+                                   size_t length, const char *missing)
 {
-    if (strcmp(routes[route].method, "GET") == 0) {
-        session->poll.read = routes[route].begin;
-        poll_begin(req, loop, &session->poll);
-    } else if (query_check(req, loop) && (session->request = request_new(req, loop)) != NULL) {
-        session->request->own = session;
-        routes[route].begin(session->request);
+    char *argument = h2o_mem_alloc_pool(&req->pool, length + 1);
+    const long decoded = uri_decode(rest, length, argument);
+
+    if (missing != NULL && decoded <= 0) {
+        answer_text(req, loop, 400, missing);
+        return NULL;
+    }
+    argument[decoded] = '\0';
+    struct session *session = h2o_mem_alloc_shared(&req->pool, sizeof(*session), session_disposed);
+    *session = (struct session){
+        .loop = loop, .id = argument, .lease = session_id_read(argument, strlen(argument))};
+    return session;
+}
+
+/* `session` NULL: the request was answered. */
+static void read_start(h2o_req_t *req, struct session *session, void (*read)(struct request *))
+{
+    if (session != NULL) {
+        session->poll.read = read;
+        poll_begin(req, session->loop, &session->poll);
     }
 }
 
-void session_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+static void write_start(h2o_req_t *req, struct session *session, void (*write)(struct request *))
 {
-    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {
-        size_t n = strlen(routes[i].path);
-        bool has_argument = routes[i].path[n - 1] == '/';
-        if (length < n || memcmp(path, routes[i].path, n) != 0 || (!has_argument && length > n)) {
-            continue;
-        }
-        if (!h2o_memis(req->method.base, req->method.len, routes[i].method, 3)) {
-            answer_not_allowed(req, loop, routes[i].method);
-            return;
-        }
-        struct session *session =
-            h2o_mem_alloc_shared(&req->pool, sizeof(*session), session_disposed);
-        char *argument = h2o_mem_alloc_pool(&req->pool, length - n + 1);
-        long decoded = uri_decode(path + n, length - n, argument);
-        memset(session, 0, sizeof(*session));
-        session->loop = loop;
-        argument[decoded > 0 ? decoded : 0] = '\0';
-        session->id = argument;
-        session->lease = session_id_read(argument, strlen(argument));
-        bool of_node = strcmp(routes[i].path, "node/") == 0;
-        if (of_node) {
-            text_add_string(&session->node, ",\"Node\":");
-            entry_write_key(&session->node, argument, strlen(argument));
-        }
-        if (has_argument && decoded <= 0) {
-            answer_text(req, loop, 400, of_node ? "Missing node name" : "Missing session");
-        } else {
-            begin(req, loop, i, session);
-        }
-        return;
+    if (session != NULL && query_check(req, session->loop) &&
+        (session->request = request_new(req, session->loop)) != NULL) {
+        session->request->own = session;
+        write(session->request);
     }
-    answer_text(req, loop, 404, "");
+}
+
+void session_create_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    write_start(req, session_new(req, loop, "", 0, NULL), session_create);
+}
+
+void session_renew_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length)
+{
+    write_start(req, session_new(req, loop, rest, length, "Missing session"), session_renew);
+}
+
+void session_destroy_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length)
+{
+    write_start(req, session_new(req, loop, rest, length, "Missing session"), session_destroy);
+}
+
+void session_info_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length)
+{
+    read_start(req, session_new(req, loop, rest, length, "Missing session"), info_read);
+}
+
+void session_list_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    read_start(req, session_new(req, loop, "", 0, NULL), list_read);
+}
+
+void session_node_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length)
+{
+    struct session *session = session_new(req, loop, rest, length, "Missing node name");
+
+    if (session != NULL) {
+        text_add_string(&session->node, ",\"Node\":");
+        entry_write_key(&session->node, session->id, strlen(session->id));
+    }
+    read_start(req, session, list_read);
 }

@@ -4,7 +4,12 @@
 
 #include "front/loop.h"
 
-/* `path` is what follows /v1/session/, as it was sent. */
-void session_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
+void session_create_endpoint(h2o_req_t *req, struct loop *loop);
+void session_list_endpoint(h2o_req_t *req, struct loop *loop);
+/* `rest` is the id of the session, or the name of the node, as it was sent. */
+void session_renew_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
+void session_destroy_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
+void session_info_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
+void session_node_endpoint(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
 
 #endif

@@ -168,13 +168,13 @@ static enum kv_step change_begin(struct kv_call *call)
     if (error != ETCD_OK) {
         return etcd_call_fail(call, error);
     }
-    request->change = calloc(1, sizeof(*request->change));
-    if (request->change == NULL) {
+    struct replica_change *lent = request->lent = calloc(1, sizeof(*lent));
+    if (lent == NULL) {
         return etcd_call_fail(call, ETCD_BUSY);
     }
-    memcpy(request->change->name, member->name, sizeof(member->name));
+    memcpy(lent->name, member->name, sizeof(member->name));
     request->no_timeout = true;
-    return kv_submit(call, replica_change_new(change->type, request->change), changed);
+    return kv_submit(call, replica_change_new(change->type, lent), changed);
 }
 
 void cluster_change(struct kv_call *call, enum replica_operation_type type, int64_t id)

@@ -41,14 +41,17 @@
     X(SERVER "Maintenance/Defragment", "maintenance/defragment", RIGHT_ADMIN)                      \
     X(SERVER "Maintenance/MoveLeader", "maintenance/transfer-leadership", RIGHT_ADMIN)
 
-#define ROW(path, rights)                         ROUTE_RIGHT(NULL, path, rights, GRANT_KEYS)
+#define ROW(path, rights_)                                                                         \
+    {                                                                                              \
+        ROUTE_AT(path), .rights = (rights_)                                                        \
+    }
 #define JSON_ROW(method, path, rights)            ROW(path, rights),
 #define JSON_AUTH_ROW(verb, method, path, rights) ROW("auth/" path, rights),
 #define RPC_ROW(method, path, rights)             ROW(method, rights),
 #define RPC_AUTH_ROW(verb, method, path, rights)  ROW(SERVER "Auth/" method, rights),
 
 /* clang-format off */
-static const struct route_right json_rows[] = {
+static const struct route json_rows[] = {
     CALLS(JSON_ROW)
     AUTH_CALLS(JSON_AUTH_ROW)
     ROW("kv/lease/revoke", LEASE_RIGHTS),
@@ -57,13 +60,13 @@ static const struct route_right json_rows[] = {
     ROW("/version", RIGHTS_PUBLIC),
     ROW("/health", RIGHTS_PUBLIC),
     /* These reach only the answer "unimplemented". */
-    ROW("auth/*", RIGHT_ADMIN),
-    ROW("cluster/*", RIGHT_ADMIN),
-    ROW("maintenance/*", RIGHT_ADMIN),
-    ROW("election/*", RIGHT_WATCH),
+    {ROUTE_BELOW("auth/"), .rights = RIGHT_ADMIN},
+    {ROUTE_BELOW("cluster/"), .rights = RIGHT_ADMIN},
+    {ROUTE_BELOW("maintenance/"), .rights = RIGHT_ADMIN},
+    {ROUTE_BELOW("election/"), .rights = RIGHT_WATCH},
 };
 
-static const struct route_right rpc_rows[] = {
+static const struct route rpc_rows[] = {
     CALLS(RPC_ROW)
     AUTH_CALLS(RPC_AUTH_ROW)
     ROW(ELECTION "Observe", RIGHT_WATCH),
@@ -143,10 +146,17 @@ h2o_iovec_t etcd_token_of(h2o_req_t *req)
     return token.len > 0 ? token : gate_bearer_read(field_of(req, "authorization"));
 }
 
-const struct route_rights etcd_rights = {.rows = json_rows,
-                                         .n = sizeof(json_rows) / sizeof(json_rows[0]),
-                                         .prefix_length = etcd_prefix_length,
-                                         .token_find = token_find,
-                                         .unknown = etcd_unknown};
-const struct route_rights etcd_rpc_rights = {.rows = rpc_rows,
-                                             .n = sizeof(rpc_rows) / sizeof(rpc_rows[0])};
+static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+{
+    (void)route;
+    etcd_endpoint(req, loop, path.base, path.len);
+}
+
+const struct route_table etcd_rights = {.rows = json_rows,
+                                        .n = sizeof(json_rows) / sizeof(json_rows[0]),
+                                        .prefix_length = etcd_prefix_length,
+                                        .token_find = token_find,
+                                        .dispatch = dispatch,
+                                        .unknown = etcd_unknown};
+const struct route_table etcd_rpc_rights = {.rows = rpc_rows,
+                                            .n = sizeof(rpc_rows) / sizeof(rpc_rows[0])};

@@ -8,7 +8,7 @@
 #define RIGHTS_ANY (RIGHT_SELF | RIGHT_MONITOR | RIGHTS_ON_KEYS)
 
 /* Of JSON and WebSocket, and of gRPC. */
-extern const struct route_rights etcd_rights, etcd_rpc_rights;
+extern const struct route_table etcd_rights, etcd_rpc_rights;
 
 /* The length of /v3/ or one of its older names; 0: the path begins otherwise. */
 size_t etcd_prefix_length(const char *path, size_t length);

@@ -44,7 +44,7 @@ static void admit(struct grpc_call *call)
 {
     const h2o_iovec_t post = h2o_iovec_init(H2O_STRLIT("POST"));
     const h2o_iovec_t path = h2o_iovec_init(call->method->path, strlen(call->method->path));
-    const struct route_right *row = gate_row(&etcd_rpc_rights, post, path.base, path.len);
+    const struct route *row = route_find(&etcd_rpc_rights, post, path.base, path.len);
 
     if (row == NULL) {
         grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method");

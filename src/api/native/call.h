@@ -3,6 +3,7 @@
 #define TIERKV_API_NATIVE_CALL_H
 
 #include "front/runner.h"
+#include "http/uri.h"
 
 /* As runner_new(), with a new request. The call redirects unless the client wants it forwarded, and reads at
  * the query's level; NULL: at the default one. Returns NULL if the request was answered. */

@@ -28,6 +28,17 @@
 #define LIMIT_DEFAULT    100
 #define VALUES_BYTES_MAX (4u << 20)
 
+/* The request's `own`. */
+struct asked {
+    struct uri_query query;
+    uint64_t oldest; /* The revision with which the history begins */
+};
+
+static struct asked *asked_of(const struct request *request)
+{
+    return request->own;
+}
+
 /* Lives in the request's pool. Its parts are the key, the versions and the end. */
 struct answer {
     h2o_generator_t generator;
@@ -191,7 +202,7 @@ static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, 
 static void answer_send(struct request *request, struct answer *answer)
 {
     struct loop *loop = request->loop;
-    bool head = request->head;
+    bool head = method_is(request->req, "HEAD");
     h2o_req_t *req = request_take(request);
 
     answer_measure(answer, &req->pool);
@@ -224,7 +235,7 @@ static void not_found(struct request *request)
     int n = snprintf(text, sizeof(text),
                      "{\"error\":{\"code\":\"not_found\",\"message\":\"no such key\"},"
                      "\"oldest\":%" PRIu64 "}\n",
-                     request->oldest);
+                     asked_of(request)->oldest);
 
     respond_json(request_take(request), loop, 404, text, (size_t)n);
 }
@@ -239,12 +250,12 @@ static void record_replied(struct request *request, int status, const struct tie
         value_answer_error(request_take(request), loop, status);
         return;
     }
-    if (status != 0 && request->query.before == 0) {
+    if (status != 0 && asked_of(request)->query.before == 0) {
         not_found(request);
         return;
     }
     answer = answer_new(request);
-    answer->found.oldest = request->oldest;
+    answer->found.oldest = asked_of(request)->oldest;
     if (status == 0) {
         const struct tiers_meta *meta = tiers_record_meta(record);
         answer->record = record;
@@ -260,7 +271,8 @@ static void record_replied(struct request *request, int status, const struct tie
             answer->present.claims = *tiers_record_claims(record);
         }
         answer->found.versions = &answer->present;
-        answer->found.n = request->query.before == 0 || meta->mod_revision < request->query.before;
+        answer->found.n = asked_of(request)->query.before == 0 ||
+                          meta->mod_revision < asked_of(request)->query.before;
     }
     answer_send(request, answer);
 }
@@ -281,7 +293,7 @@ static void history_replied(struct request *request, const struct replica_operat
     }
     versions = &operation->history->versions;
     if (versions->n == 0) {
-        request->oldest = versions->oldest;
+        asked_of(request)->oldest = versions->oldest;
         request->read_replied = record_replied;
         request_read(request);
         return;
@@ -294,7 +306,7 @@ static void history_replied(struct request *request, const struct replica_operat
 
 static void history_ask(struct request *request)
 {
-    const struct uri_query *query = &request->query;
+    const struct uri_query *query = &asked_of(request)->query;
 
     request_submit(request,
                    replica_history_new(request->key, request->key_len,
@@ -330,8 +342,8 @@ void history_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
     if (request == NULL) {
         return;
     }
-    request->query = query;
-    request->head = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
+    request->own = h2o_mem_alloc_pool(&req->pool, sizeof(struct asked));
+    *asked_of(request) = (struct asked){.query = query};
     request->key = key;
     request->key_len = key_len;
     if (query.level == URI_LEVEL_CONSISTENT) {

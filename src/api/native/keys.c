@@ -3,6 +3,8 @@
 
 #include "api/native/call.h"
 #include "api/native/change.h"
+#include "api/native/key_wait.h"
+#include "api/native/list.h"
 #include "api/native/permit.h"
 #include "api/native/txn.h"
 #include "api/native/value_answer.h"
@@ -105,19 +107,20 @@ static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, 
         !key_is_answered_here(req, loop, query)) {
         return;
     }
-    if (query->level != URI_LEVEL_CONSISTENT) {
-        request_get(req, loop, query, head, key, key_len);
+    if (query->level == URI_LEVEL_CONSISTENT) {
+        if ((request = request_new(req, loop)) != NULL) {
+            value_answer_await(request, query, head, key, key_len);
+            request_submit_consistent(request, consistent_replied);
+        }
         return;
     }
-    request = request_new(req, loop);
-    if (request == NULL) {
-        return;
+    const struct tiers_record *record = NULL;
+    const int status = request_get(loop, key, key_len, &record);
+    if (status != TIERS_PENDING) {
+        value_answer(req, loop, query, head, key, key_len, status, record);
+    } else if ((request = request_new_reading(req, loop)) != NULL) {
+        value_answer_await(request, query, head, key, key_len);
     }
-    request->query = *query;
-    request->head = head;
-    request->key = key;
-    request->key_len = key_len;
-    request_submit_consistent(request, consistent_replied);
 }
 
 /* ---- Writes ---- */
@@ -430,14 +433,21 @@ static void on_key(h2o_req_t *req, struct loop *loop, const char *path, size_t p
 
 void key_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
 {
-    if (path_len > 1) {
-        on_key(req, loop, path + 1, path_len - 1);
-        return;
-    }
-    if (method_is(req, "POST")) {
+    if (path_len > 0 && key_wait_is_asked(req)) {
+        key_wait_endpoint(req, loop, path, path_len);
+    } else if (path_len == 0 && method_is(req, "POST")) {
         keys_post(req, loop);
-    } else if (path_len == 1) {
-        respond_error(req, loop, 400, "invalid_key", "the key is empty", OUTCOME_NOT_APPLIED);
+    } else {
+        on_key(req, loop, path, path_len);
+    }
+}
+
+void keys_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    if (list_is_asked(req)) {
+        list_endpoint(req, loop);
+    } else if (method_is(req, "POST")) {
+        keys_post(req, loop);
     } else {
         respond_not_allowed(req, loop, "GET, HEAD, POST, DELETE");
     }

@@ -4,8 +4,11 @@
 #define TIERKV_API_NATIVE_KEYS_H
 
 #include "front/request.h"
+#include "http/uri.h"
 
-/* `path` is the part after "/key" as the client sent it, without the query. */
+/* For /key itself. */
+void keys_endpoint(h2o_req_t *req, struct loop *loop);
+/* `path` is the part after "/key/" as the client sent it, without the query. */
 void key_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
 
 /* Reads a key from a path. It lives in the request's pool. Returns false if it is no key: the request

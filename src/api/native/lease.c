@@ -272,18 +272,18 @@ bool lease_is_taken_here(h2o_req_t *req, struct loop *loop)
 
 void lease_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
 {
-    uint64_t id = path_len > 1 ? lease_id_read(path + 1, path_len - 1) : 0;
+    uint64_t id = path_len > 0 ? lease_id_read(path, path_len) : 0;
 
-    if (path_len <= 1 && !method_is(req, "POST")) {
+    if (path_len == 0 && !method_is(req, "POST")) {
         respond_not_allowed(req, loop, "POST");
     } else if (!method_is(req, "POST") && !method_is(req, "GET") && !method_is(req, "HEAD") &&
                !method_is(req, "DELETE")) {
         respond_not_allowed(req, loop, "GET, HEAD, POST, DELETE");
-    } else if (path_len > 1 && id == 0) {
+    } else if (path_len > 0 && id == 0) {
         id_refuse(req, loop);
     } else if (!lease_is_taken_here(req, loop)) {
         return;
-    } else if (path_len <= 1) {
+    } else if (path_len == 0) {
         lease_make(req, loop);
     } else {
         on_lease(req, loop, id);

@@ -5,7 +5,7 @@
 #include "front/loop.h"
 #include "json/body_object.h"
 
-/* `path` is what follows "/lease". */
+/* `path` is what follows "/lease/". */
 void lease_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
 
 /* ---- For other endpoints ---- */

@@ -457,15 +457,12 @@ static void lock_give(h2o_req_t *req, struct loop *loop, const char *key, size_t
 void lock_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
 {
     bool takes = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("POST"));
-    bool gives = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("DELETE"));
     const char *key;
     size_t key_len;
 
-    if (!takes && !gives) {
-        respond_not_allowed(req, loop, "POST, DELETE");
-    } else if (key_decode(req, loop, path, path_len, &key, &key_len) &&
-               caller_may(req, loop, RIGHT_LOCK, scope_key(key, key_len)) &&
-               lease_is_taken_here(req, loop)) {
+    if (key_decode(req, loop, path, path_len, &key, &key_len) &&
+        caller_may(req, loop, RIGHT_LOCK, scope_key(key, key_len)) &&
+        lease_is_taken_here(req, loop)) {
         (takes ? lock_take : lock_give)(req, loop, key, key_len);
     }
 }

@@ -373,6 +373,9 @@ void value_answer_error(h2o_req_t *req, struct loop *loop, int status)
         respond_unavailable(req, loop, "busy", "too many reads are waiting for a disk",
                             OUTCOME_NOT_APPLIED);
         break;
+    case TIERS_NO_MEMORY:
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+        break;
     case TIERS_CORRUPT:
         respond_error(req, loop, 500, "corrupt", "the stored value is damaged on this node",
                       OUTCOME_NOT_APPLIED);
@@ -417,4 +420,21 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *que
                   const char *key, size_t key_len, int status, const struct tiers_record *record)
 {
     answer(req, loop, &(struct asked){*query, head, key, key_len, NULL}, status, record);
+}
+
+static void read_replied(struct request *request, int status, const struct tiers_record *record)
+{
+    answer(request_take(request), request->loop, request->own, status, record);
+}
+
+void value_answer_await(struct request *request, const struct uri_query *query, bool head,
+                        const char *key, size_t key_len)
+{
+    struct asked *asked = h2o_mem_alloc_pool(&request->req->pool, sizeof(*asked));
+
+    *asked = (struct asked){*query, head, key, key_len, NULL};
+    request->own = asked;
+    request->key = key;
+    request->key_len = key_len;
+    request->read_replied = read_replied;
 }

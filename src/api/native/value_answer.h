@@ -14,6 +14,9 @@ void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms);
  * reference to the record. `key` lives in the request's pool. */
 void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
                   const char *key, size_t key_len, int status, const struct tiers_record *record);
+/* Lets the read of a waiting request end in value_answer(). */
+void value_answer_await(struct request *request, const struct uri_query *query, bool head,
+                        const char *key, size_t key_len);
 
 /* Adds the ETag of that revision. */
 void value_answer_add_etag(h2o_req_t *req, uint64_t revision);

@@ -20,9 +20,11 @@
 /* ---- Changes of the membership ---- */
 
 /* Returns the reason for a failure, in the replica's own words if there are any. */
-static const char *change_reason(const struct request *request, int status)
+static const char *change_reason(const struct replica_operation *operation)
 {
-    return request->change->detail[0] != '\0' ? request->change->detail : replica_strerror(status);
+    const char *detail = operation->change->detail;
+
+    return detail[0] != '\0' ? detail : replica_strerror(operation->status);
 }
 
 /* Returns true if the operation failed. The request is then answered. After REPLICA_UNKNOWN,
@@ -31,7 +33,7 @@ static const char *change_reason(const struct request *request, int status)
 static bool failed(struct request *request, const struct replica_operation *operation)
 {
     struct loop *loop = request->loop;
-    const char *reason = change_reason(request, operation->status);
+    const char *reason = change_reason(operation);
 
     switch (operation->status) {
     case 0:
@@ -71,29 +73,29 @@ static void done(struct request *request, json_t *object)
 static void joined(struct request *request, const struct replica_operation *operation)
 {
     if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:b}", "id", request->change->join.name, "joined", true));
+        done(request, json_pack("{s:s,s:b}", "id", operation->change->join.name, "joined", true));
     }
 }
 
 static void removed(struct request *request, const struct replica_operation *operation)
 {
     if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:b}", "id", request->change->name, "removed", true));
+        done(request, json_pack("{s:s,s:b}", "id", operation->change->name, "removed", true));
     }
 }
 
 static void replaced(struct request *request, const struct replica_operation *operation)
 {
     if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:s}", "id", request->change->join.name, "replaced",
-                                request->change->name));
+        done(request, json_pack("{s:s,s:s}", "id", operation->change->join.name, "replaced",
+                                operation->change->name));
     }
 }
 
 static void role_changed(struct request *request, const struct replica_operation *operation)
 {
     if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:s}", "id", request->change->name, "role",
+        done(request, json_pack("{s:s,s:s}", "id", operation->change->name, "role",
                                 operation->type == REPLICA_PROMOTE ? "voter" : "observer"));
     }
 }
@@ -143,13 +145,12 @@ static void change_submit(h2o_req_t *req, struct loop *loop, enum replica_operat
         return;
     }
     request->no_timeout = true; /* The replica has a longer timeout of its own */
-    request->change = malloc(sizeof(*change));
-    if (request->change == NULL) {
+    request->lent = malloc(sizeof(*change));
+    if (request->lent == NULL) {
         respond_replica_error(request, REPLICA_NO_MEMORY, true);
         return;
     }
-    *request->change = *change;
-    operation = replica_change_new(type, request->change);
+    operation = replica_change_new(type, memcpy(request->lent, change, sizeof(*change)));
     if (operation == NULL) {
         respond_error(request_take(request), loop, 400, "invalid_body",
                       "\"id\" must be 1 to 64 letters, digits, dots, dashes and underscores",

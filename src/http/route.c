@@ -1,0 +1,38 @@
+/* See route.h. */
+#include "http/route.h"
+
+#include <string.h>
+
+/* With regard to upper and lower case, which h2o_contains_token() would ignore. */
+bool route_method_is_in(h2o_iovec_t method, const char *methods)
+{
+    while (*methods != '\0') {
+        size_t n = 0;
+        while (n < method.len && methods[n] == method.base[n] && methods[n] != ',' &&
+               methods[n] != '\0') {
+            n++;
+        }
+        if (n == method.len && (methods[n] == ',' || methods[n] == '\0')) {
+            return true;
+        }
+        methods += strcspn(methods, ",");
+        methods += strspn(methods, ", ");
+    }
+    return false;
+}
+
+const struct route *route_find(const struct route_table *table, h2o_iovec_t method,
+                               const char *path, size_t length)
+{
+    const size_t skipped = table->prefix_length != NULL ? table->prefix_length(path, length) : 0;
+    path += skipped;
+    length -= skipped;
+    for (const struct route *row = table->rows; row < table->rows + table->n; row++) {
+        const size_t n = row->path_length;
+        if ((row->has_rest ? length >= n : length == n) && memcmp(path, row->path, n) == 0 &&
+            (!row->passes_on || route_method_is_in(method, row->methods))) {
+            return row;
+        }
+    }
+    return NULL;
+}
