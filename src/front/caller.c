@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
-#include "grants/registry.h"
 #include "http/respond.h"
 #include "security/audit.h"
 #include "security/tls/tls.h"
@@ -22,11 +21,6 @@ struct remembered_caller {
     size_t n;
     char credentials[];
 };
-
-const struct grants *loop_grants(struct loop *loop)
-{
-    return grants_registry_renew(loop->server->options.grants, &loop->grants);
-}
 
 struct caller *caller_new(h2o_req_t *req)
 {
@@ -136,8 +130,8 @@ bool caller_sign(struct loop *loop, const struct caller *caller,
 
 /* ---- Rights ---- */
 
-enum verdict caller_check(struct loop *loop, const struct caller *caller, unsigned rights,
-                          struct scope scope)
+enum verdict caller_authorize(struct loop *loop, const struct caller *caller, unsigned rights,
+                              struct scope scope)
 {
     const enum verdict verdict = authorize(loop_grants(loop), &caller->identity, rights, scope);
     if (verdict != VERDICT_ALLOWED) {

@@ -7,6 +7,7 @@
 #include "base/source.h"
 #include "front/loop.h"
 #include "grants/authorize.h"
+#include "grants/registry.h"
 
 struct caller {
     struct client_identity identity;
@@ -14,14 +15,25 @@ struct caller {
 };
 
 /* The present grants. Valid until the next call of a function of this file, or of one that answers. */
-const struct grants *loop_grants(struct loop *loop);
+static inline const struct grants *loop_grants(struct loop *loop)
+{
+    return grants_registry_renew(loop->server->options.grants, &loop->grants);
+}
 
 /* In the request's pool. */
 const struct caller *caller_of(const h2o_req_t *req);
 
 /* Asks authorize(), and counts a refusal and writes it to the audit trail. */
-enum verdict caller_check(struct loop *loop, const struct caller *caller, unsigned rights,
-                          struct scope scope);
+enum verdict caller_authorize(struct loop *loop, const struct caller *caller, unsigned rights,
+                              struct scope scope);
+/* The same, but shorter for a caller whom authorize() would allow everything. */
+static inline enum verdict caller_check(struct loop *loop, const struct caller *caller,
+                                        unsigned rights, struct scope scope)
+{
+    return identity_is_checked(loop_grants(loop), &caller->identity)
+               ? caller_authorize(loop, caller, rights, scope)
+               : VERDICT_ALLOWED;
+}
 /* The same for the caller of a request. False: the request was answered, with 401 "unauthenticated" or 403
  * "forbidden" in the words of its API. */
 bool caller_may(h2o_req_t *req, struct loop *loop, unsigned rights, struct scope scope);

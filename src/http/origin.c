@@ -80,7 +80,7 @@ static bool changes_nothing(const h2o_req_t *req)
            h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 }
 
-bool origin_admit(h2o_req_t *req, struct loop *loop)
+__attribute__((noinline)) static bool page_admit(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t *origin = field(req, "origin");
     char message[256];
@@ -109,4 +109,23 @@ bool origin_admit(h2o_req_t *req, struct loop *loop)
              (int)(origin->len < 100 ? origin->len : 100), origin->base);
     respond_error(req, loop, 403, "origin_not_allowed", message, OUTCOME_NOT_APPLIED);
     return false;
+}
+
+#if defined(H2O_TOKEN_ORIGIN) || defined(H2O_TOKEN_SEC_FETCH_SITE)
+#error "origin_admit() must look for the tokens of this libh2o"
+#endif
+
+/* Without one of these headers nothing marks a browser, here or in host.c. libh2o has no token for Origin
+ * and the Sec-Fetch headers. */
+bool origin_admit(h2o_req_t *req, struct loop *loop)
+{
+    for (size_t i = 0; i < req->headers.size; i++) {
+        const h2o_header_t *header = &req->headers.entries[i];
+        if (!h2o_iovec_is_token(header->name) || header->name == &H2O_TOKEN_ACCEPT_LANGUAGE->buf ||
+            (header->name == &H2O_TOKEN_USER_AGENT->buf && header->value.len > 0 &&
+             header->value.base[0] == 'M')) {
+            return page_admit(req, loop);
+        }
+    }
+    return true;
 }

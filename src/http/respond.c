@@ -4,6 +4,7 @@
 #include "base/metrics.h"
 #include "base/utf8.h"
 #include "http/api.h"
+#include "http/h2o/answer_fields.h"
 #include "http/h2o/tls_socket.h"
 #include "json/text.h"
 
@@ -77,16 +78,26 @@ void respond_begin(h2o_req_t *req, struct loop *loop, int status)
     metrics_add(classes[status / 100], 1);
     req->res.status = status;
     req->res.reason = respond_reason(status);
-    h2o_vector_reserve(&req->pool, &req->res.headers, FIELDS_USUAL);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CACHE_CONTROL, NULL,
-                   H2O_STRLIT("no-store"));
-    /* Any answer may hold users' bytes. No browser may load them as a script, or run one in them. */
-    answer_fields_add(req, ANSWER_FIELD_TYPE_OPTIONS, H2O_STRLIT("nosniff"));
-    answer_fields_add(req, ANSWER_FIELD_POLICY, H2O_STRLIT("sandbox"));
-    answer_fields_add(req, ANSWER_FIELD_TERM, loop->view.term, loop->view.term_len);
-    if (loop->view.leader_len > 0) {
-        answer_fields_add(req, ANSWER_FIELD_LEADER, loop->view.leader, loop->view.leader_len);
+    if (req->res.headers.capacity == 0) {
+        req->res.headers.entries =
+            h2o_mem_alloc_pool(&req->pool, FIELDS_USUAL * sizeof(h2o_header_t));
+        req->res.headers.capacity = FIELDS_USUAL;
     }
+    /* Any answer may hold users' bytes. No browser may load them as a script, or run one in them. */
+    const h2o_header_t common[] = {
+        {.name = &H2O_TOKEN_CACHE_CONTROL->buf, .value = h2o_iovec_init(H2O_STRLIT("no-store"))},
+        {.name = &answer_field_names[ANSWER_FIELD_TYPE_OPTIONS],
+         .value = h2o_iovec_init(H2O_STRLIT("nosniff"))},
+        {.name = &answer_field_names[ANSWER_FIELD_POLICY],
+         .value = h2o_iovec_init(H2O_STRLIT("sandbox"))},
+        {.name = &answer_field_names[ANSWER_FIELD_TERM],
+         .value = {loop->view.term, loop->view.term_len}},
+        {.name = &answer_field_names[ANSWER_FIELD_LEADER],
+         .value = {loop->view.leader, loop->view.leader_len}}};
+    const size_t n = sizeof(common) / sizeof(common[0]);
+    h2o_vector_reserve(&req->pool, &req->res.headers, req->res.headers.size + n);
+    memcpy(req->res.headers.entries + req->res.headers.size, common, sizeof(common));
+    req->res.headers.size += n - (loop->view.leader_len == 0); /* The last one needs a leader */
 }
 
 void respond_stream(h2o_req_t *req, h2o_generator_t *generator)

@@ -15,6 +15,17 @@ enum outcome { OUTCOME_NONE, OUTCOME_NOT_APPLIED, OUTCOME_UNKNOWN };
 /* The text of a status, as in the answer's first line. */
 const char *respond_reason(int status);
 
+/* As h2o_add_header(), but without a call. Keeps `name` and `value`, which must live until the head of the
+ * answer is written. */
+static inline void respond_header(h2o_req_t *req, h2o_iovec_t *name, const char *value, size_t n)
+{
+    h2o_headers_t *headers = &req->res.headers;
+
+    h2o_vector_reserve(&req->pool, headers, headers->size + 1);
+    headers->entries[headers->size++] =
+        (h2o_header_t){.name = name, .value = {(char *)(uintptr_t)value, n}};
+}
+
 /* Sets the status, and the headers of every answer. */
 void respond_begin(h2o_req_t *req, struct loop *loop, int status);
 /* Sends a JSON text, which is copied. */

@@ -54,8 +54,7 @@ void value_answer_add_etag(h2o_req_t *req, uint64_t revision)
 {
     char *text = h2o_mem_alloc_pool(&req->pool, ETAG_BYTES);
 
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_ETAG, NULL, text,
-                   etag_write(text, revision));
+    respond_header(req, &H2O_TOKEN_ETAG->buf, text, etag_write(text, revision));
 }
 
 void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms)
@@ -71,7 +70,7 @@ static void answer_begin(h2o_req_t *req, struct loop *loop, const struct tiers_r
 {
     respond_begin(req, loop, req->res.status == 304 ? 304 : 200);
     value_answer_add_etag(req, tiers_record_meta(record)->mod_revision);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL, type, type_len);
+    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, type, type_len);
 }
 
 /* ---- Bytes ---- */

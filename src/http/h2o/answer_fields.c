@@ -34,20 +34,12 @@
 static char term_name[] = "tierkv-term", leader_name[] = "tierkv-leader";
 static char type_options_name[] = "x-content-type-options";
 static char policy_name[] = "content-security-policy";
-static h2o_iovec_t own_names[ANSWER_FIELDS_OWN_N] = {
+h2o_iovec_t answer_field_names[ANSWER_FIELDS_OWN_N] = {
     [ANSWER_FIELD_TERM] = {term_name, sizeof(term_name) - 1},
     [ANSWER_FIELD_LEADER] = {leader_name, sizeof(leader_name) - 1},
     [ANSWER_FIELD_TYPE_OPTIONS] = {type_options_name, sizeof(type_options_name) - 1},
     [ANSWER_FIELD_POLICY] = {policy_name, sizeof(policy_name) - 1},
 };
-
-void answer_fields_add(h2o_req_t *req, enum answer_field field, const char *value, size_t n)
-{
-    h2o_headers_t *headers = &req->res.headers;
-    h2o_vector_reserve(&req->pool, headers, headers->size + 1);
-    headers->entries[headers->size++] =
-        (h2o_header_t){.name = &own_names[field], .value = {(char *)(uintptr_t)value, n}};
-}
 
 /* ---- The table ---- */
 
@@ -81,13 +73,18 @@ _Static_assert(KEPT_N == ANSWER_FIELDS_KEPT_N, "each has its place");
 
 static struct answer_field_kept *kept_find(struct answer_fields *fields, const h2o_iovec_t *name)
 {
-    if (name >= own_names && name < own_names + ANSWER_FIELDS_OWN_N) {
-        return &fields->kept[name - own_names];
+    if (name >= answer_field_names && name < answer_field_names + ANSWER_FIELDS_OWN_N) {
+        return &fields->kept[name - answer_field_names];
     }
     if (name == &H2O_TOKEN_CACHE_CONTROL->buf) {
         return &fields->kept[KEPT_CACHE_CONTROL];
     }
     return name == &H2O_TOKEN_CONTENT_TYPE->buf ? &fields->kept[KEPT_CONTENT_TYPE] : NULL;
+}
+
+static uint64_t index_of(const struct answer_fields *fields, const struct answer_field_kept *kept)
+{
+    return STATIC_N + fields->added_n - kept->earlier_n;
 }
 
 static bool table_add(struct answer_fields *fields, struct answer_field_kept *kept,
@@ -103,6 +100,11 @@ static bool table_add(struct answer_fields *fields, struct answer_field_kept *ke
     kept->earlier_n = fields->added_n++;
     kept->earlier_bytes = fields->added_bytes;
     fields->added_bytes += bytes;
+    for (struct answer_field_kept *each = fields->kept; each < fields->kept + KEPT_N; each++) {
+        const uint64_t index = index_of(fields, each);
+        const bool is_short = is_in_table(fields, each) && index < (1U << INDEXED_BITS) - 1;
+        each->reference = is_short ? (uint8_t)(INDEXED | index) : 0;
+    }
     return true;
 }
 
@@ -133,13 +135,12 @@ static uint8_t *text_write(uint8_t *out, const char *text, size_t n)
 
 /* `kept` is the table's entry for this kind of field; NULL if the kind does not go into the
  * table. */
-static uint8_t *field_write(struct answer_fields *fields, struct answer_field_kept *kept,
+static uint8_t *field_spell(struct answer_fields *fields, struct answer_field_kept *kept,
                             uint8_t *out, h2o_iovec_t *name, const h2o_iovec_t *value)
 {
     if (kept != NULL && is_in_table(fields, kept) && kept->value_len == value->len &&
         memcmp(kept->value, value->base, value->len) == 0) {
-        return number_write(out, INDEXED, INDEXED_BITS,
-                            STATIC_N + fields->added_n - kept->earlier_n);
+        return number_write(out, INDEXED, INDEXED_BITS, index_of(fields, kept));
     }
     const size_t in_static_table =
         h2o_iovec_is_token(name)
@@ -154,6 +155,37 @@ static uint8_t *field_write(struct answer_fields *fields, struct answer_field_ke
         out = text_write(out, name->base, name->len);
     }
     return text_write(out, value->base, value->len);
+}
+
+/* Whether n bytes are equal. For so few, a call of memcmp() costs more than the comparison. */
+static inline bool is_same(const char *a, const char *b, size_t n)
+{
+    if (n >= 8) {
+        for (size_t at = 0; at + 8 < n; at += 8) {
+            if (memcmp(a + at, b + at, 8) != 0) {
+                return false;
+            }
+        }
+        return memcmp(a + n - 8, b + n - 8, 8) == 0;
+    }
+    if (n >= 4) {
+        return memcmp(a, b, 4) == 0 && memcmp(a + n - 4, b + n - 4, 4) == 0;
+    }
+    return n == 0 || (a[0] == b[0] && a[n / 2] == b[n / 2] && a[n - 1] == b[n - 1]);
+}
+
+/* Most fields are the same as in the last answer, and take one byte. */
+__attribute__((always_inline)) static inline uint8_t *field_write(struct answer_fields *fields,
+                                                                  struct answer_field_kept *kept,
+                                                                  uint8_t *out, h2o_iovec_t *name,
+                                                                  const h2o_iovec_t *value)
+{
+    if (kept != NULL && kept->reference != 0 && kept->value_len == value->len &&
+        is_same(kept->value, value->base, value->len)) {
+        *out = kept->reference;
+        return out + 1;
+    }
+    return field_spell(fields, kept, out, name, value);
 }
 
 static uint8_t *decimal_write(uint8_t *out, uint8_t in_static_table, uint64_t number)
@@ -196,7 +228,13 @@ size_t answer_fields_begin(struct answer_fields *fields, uint32_t bytes_max, uin
 static void frames_finish(h2o_buffer_t **buffer, size_t at, uint32_t stream_id, size_t frame_bytes)
 {
     const size_t bytes = (*buffer)->size - at - H2O_HTTP2_FRAME_HEADER_SIZE;
-    const size_t last = bytes > 0 ? (bytes - 1) / frame_bytes : 0;
+    if (bytes <= frame_bytes) {
+        h2o_http2_encode_frame_header((uint8_t *)(*buffer)->bytes + at, bytes,
+                                      H2O_HTTP2_FRAME_TYPE_HEADERS,
+                                      H2O_HTTP2_FRAME_FLAG_END_HEADERS, (int32_t)stream_id);
+        return;
+    }
+    const size_t last = (bytes - 1) / frame_bytes;
     h2o_buffer_reserve(buffer, last * H2O_HTTP2_FRAME_HEADER_SIZE);
     uint8_t *block = (uint8_t *)(*buffer)->bytes + at + H2O_HTTP2_FRAME_HEADER_SIZE;
     for (size_t i = last + 1; i-- > 0;) {

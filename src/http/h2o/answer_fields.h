@@ -27,8 +27,8 @@ enum answer_field {
     ANSWER_FIELD_POLICY,
     ANSWER_FIELDS_OWN_N
 };
-/* Keeps `value`, which must live until the head of the answer is written. */
-void answer_fields_add(h2o_req_t *req, enum answer_field field, const char *value, size_t n);
+/* Their names. A header is known by the address of its name. */
+extern h2o_iovec_t answer_field_names[ANSWER_FIELDS_OWN_N];
 
 #define ANSWER_FIELDS_KEPT_N   8
 #define ANSWER_FIELD_BYTES_MAX 47 /* Longer values do not go into the table */
@@ -41,6 +41,7 @@ struct answer_fields {
     uint64_t added_n, added_bytes; /* Since the start. A full table drops its oldest entries */
     struct answer_field_kept {
         bool is_added;
+        uint8_t reference; /* The one byte that refers to it now; 0: there is none */
         unsigned char value_len;
         char value[ANSWER_FIELD_BYTES_MAX];
         uint64_t earlier_n, earlier_bytes; /* Total before this entry was added */

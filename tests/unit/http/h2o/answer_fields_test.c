@@ -1,6 +1,7 @@
 /* Whatever answers follow each other on a connection, a client that keeps its table as the protocol
  * says reads the fields that were meant. libnghttp2 is the client. */
 #include "http/h2o/answer_fields.h"
+#include "http/respond.h"
 
 #include "front/loop.h"
 #include "lib/random.h"
@@ -59,8 +60,9 @@ static void add_some_fields(struct client *client, h2o_req_t *req)
         if (kind < 5) {
             h2o_add_header(&client->pool, &req->res.headers, tokens[kind], NULL, value, length);
         } else if (kind < 7) {
-            answer_fields_add(req, kind == 5 ? ANSWER_FIELD_TERM : ANSWER_FIELD_LEADER, value,
-                              length);
+            respond_header(req,
+                           &answer_field_names[kind == 5 ? ANSWER_FIELD_TERM : ANSWER_FIELD_LEADER],
+                           value, length);
         } else {
             h2o_add_header_by_str(&client->pool, &req->res.headers, H2O_STRLIT("x-some"), 0, NULL,
                                   value, length);
