@@ -37,16 +37,16 @@ tierkv_module(kv tierkv_replica tierkv_watch PkgConfig::TIERKV_XXHASH)
 tierkv_module(front tierkv_kv tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
 tierkv_module(http tierkv_front tierkv_json PkgConfig::TIERKV_H2O
               PkgConfig::TIERKV_OPENSSL ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON)
-target_link_libraries(tierkv_front PUBLIC tierkv_http)
-set_property(TARGET tierkv_front PROPERTY LINK_INTERFACE_MULTIPLICITY 4)
+tierkv_module(grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_ZLIB)
+tierkv_module(server tierkv_http tierkv_grpc)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.
 set_source_files_properties(
-  http/h2o/answer_fields.c http/buffers.c http/h2o/guard.c http/h2o/guard_body.c http/h2o/guard_expect.c PROPERTIES
+  http/h2o/answer_fields.c server/patrol.c http/h2o/guard.c http/h2o/guard_body.c http/h2o/guard_expect.c PROPERTIES
   INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/http/h2o/internal)
-tierkv_module(api tierkv_http tierkv_storage)
+tierkv_module(api tierkv_http tierkv_grpc tierkv_storage)
 # Reading libh2o's headers is a fifth of the work for these files. Builds without a sanitizer show a missing include.
 if(TIERKV_SANITIZE)
-  foreach(module front http api)
+  foreach(module front http server api)
     target_compile_definitions(tierkv_${module} PRIVATE H2O_USE_LIBUV=0)
     target_precompile_headers(tierkv_${module} PRIVATE <h2o.h> <jansson.h>)
   endforeach()
@@ -59,7 +59,7 @@ if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
 endif()
 
 add_executable(tierkvd main.c)
-target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tierkv_http tierkv_replica tierkv_state tierkv_command
+target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tierkv_server tierkv_replica tierkv_state tierkv_command
                       tierkv_tiers tierkv_base ${allocator})
 
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.c)

@@ -56,7 +56,7 @@ set(libs_peer ${libs_replica})
 set(libs_watch tierkv_watch tierkv_tiers)
 set(libs_dns tierkv_dns)
 # A fake stands in for the replica: its symbols are found before the library's.
-set(libs_http tierkv_api tierkv_http tierkv_replica)
+set(libs_http tierkv_api tierkv_server tierkv_replica)
 set(libs_json tierkv_json)
 set(libs_kv tierkv_kv)
 set(libs_api ${libs_http})
@@ -333,13 +333,13 @@ if(TIERKV_FUZZ)
     add_executable(${name} ${source})
     target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-    target_link_libraries(${name} PRIVATE tierkv_api tierkv_http tierkv_dns tierkv_replica tierkv_state tierkv_command tierkv_tiers
+    target_link_libraries(${name} PRIVATE tierkv_api tierkv_server tierkv_dns tierkv_replica tierkv_state tierkv_command tierkv_tiers
                           tierkv_base)
     add_dependencies(fuzzers ${name})
   endforeach()
   target_link_libraries(trace_fuzz PRIVATE benchlib)
   target_link_options(front_fuzz PRIVATE LINKER:--wrap=loop_view_renew)
-  # It sees the states of libh2o's streams, as src/http/buffers.c does.
+  # It sees the states of libh2o's streams, as src/front/buffers.c does.
   target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o/internal)
 endif()
 

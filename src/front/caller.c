@@ -1,16 +1,13 @@
-/* See caller.h. A request of libh2o has no member for its owner. Its list of variables stays empty, so that
- * the pointer of that list is free for the caller. */
+/* See caller.h. */
 #include "front/caller.h"
 
 #include "base/clock.h"
 #include "base/metrics.h"
-#include "http/respond.h"
 #include "security/audit.h"
 #include "security/tls/tls.h"
 #include "security/token.h"
 
 #include <openssl/crypto.h>
-#include <stdio.h>
 
 #define REMEMBERED_BYTES_MAX 512
 
@@ -21,18 +18,6 @@ struct remembered_caller {
     size_t n;
     char credentials[];
 };
-
-struct caller *caller_new(h2o_req_t *req)
-{
-    struct caller *caller = h2o_mem_alloc_pool(&req->pool, sizeof(*caller));
-    req->env.entries = (void *)caller;
-    return caller;
-}
-
-const struct caller *caller_of(const h2o_req_t *req)
-{
-    return (const struct caller *)(const void *)req->env.entries;
-}
 
 /* ---- Identities ---- */
 
@@ -140,57 +125,4 @@ enum verdict caller_authorize(struct loop *loop, const struct caller *caller, un
                       rights, &scope);
     }
     return verdict;
-}
-
-static const char *unknown_text(const struct grants *grants, const struct client_identity *identity)
-{
-    if (identity->kind != IDENTITY_NONE) {
-        return "the user, password or token is wrong, or no longer valid";
-    }
-    if (!grants->enabled && grants->users.n > 0) {
-        return "this needs a client certificate, a token, or a user and password. While rights are "
-               "not "
-               "checked for everybody, only the node's own machine does without them";
-    }
-    return grants->enabled ? "this needs a client certificate, a token, or a user and password; "
-                             "curl sends them after a redirect only with --location-trusted"
-                           : "this cluster has no administrator yet. Add one on a node's own "
-                             "machine, or with the certificate of root: tierkv user add NAME "
-                             "--role root";
-}
-
-void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights)
-{
-    const struct client_identity *identity = &caller_of(req)->identity;
-    if (verdict == VERDICT_UNKNOWN) {
-        h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_WWW_AUTHENTICATE, NULL,
-                       H2O_STRLIT("Basic realm=\"tierkv\", charset=\"UTF-8\""));
-        respond_error(req, loop, 401, "unauthenticated", unknown_text(loop_grants(loop), identity),
-                      OUTCOME_NOT_APPLIED);
-        return;
-    }
-    char message[GRANTS_NAME_BYTES_MAX + 64];
-    snprintf(message, sizeof(message), "%s lacks the right %s for this", identity->name,
-             right_name(rights));
-    respond_error(req, loop, 403, "forbidden", message, OUTCOME_NOT_APPLIED);
-}
-
-bool caller_may(h2o_req_t *req, struct loop *loop, unsigned rights, struct scope scope)
-{
-    const enum verdict verdict = caller_check(loop, caller_of(req), rights, scope);
-    if (verdict != VERDICT_ALLOWED) {
-        caller_refuse(req, loop, verdict, rights);
-    }
-    return verdict == VERDICT_ALLOWED;
-}
-
-bool caller_may_join(h2o_req_t *req, struct loop *loop, const char *name)
-{
-    const struct scope node = {.shape = SCOPE_NODE, .from = name, .from_len = strlen(name)};
-    struct caller named = *caller_of(req);
-    if (named.identity.kind == IDENTITY_NODE &&
-        tls_names_have_node(connection_of(req)->certificate, name)) {
-        memcpy(named.identity.name, name, node.from_len + 1);
-    }
-    return caller_has(loop, &named, RIGHT_JOIN, node) || caller_may(req, loop, RIGHT_JOIN, node);
 }

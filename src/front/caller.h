@@ -20,9 +20,6 @@ static inline const struct grants *loop_grants(struct loop *loop)
     return grants_registry_renew(loop->server->options.grants, &loop->grants);
 }
 
-/* In the request's pool. */
-const struct caller *caller_of(const h2o_req_t *req);
-
 /* Asks authorize(), and counts a refusal and writes it to the audit trail. */
 enum verdict caller_authorize(struct loop *loop, const struct caller *caller, unsigned rights,
                               struct scope scope);
@@ -34,13 +31,6 @@ static inline enum verdict caller_check(struct loop *loop, const struct caller *
                ? caller_authorize(loop, caller, rights, scope)
                : VERDICT_ALLOWED;
 }
-/* The same for the caller of a request. False: the request was answered, with 401 "unauthenticated" or 403
- * "forbidden" in the words of its API. */
-bool caller_may(h2o_req_t *req, struct loop *loop, unsigned rights, struct scope scope);
-/* As caller_may(), for joining under this name. A node's certificate holds for each of its names. */
-bool caller_may_join(h2o_req_t *req, struct loop *loop, const char *name);
-/* Sends that answer. */
-void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights);
 /* Without counting: for what a list leaves out. */
 static inline bool caller_has(struct loop *loop, const struct caller *caller, unsigned rights,
                               struct scope scope)
@@ -65,11 +55,5 @@ bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
 void caller_remember(struct connection *connection, h2o_iovec_t credentials,
                      const struct client_identity *identity, uint64_t until_ms);
 void caller_forget(struct connection *connection);
-static inline struct connection *connection_of(const h2o_req_t *req)
-{
-    return req->conn->callbacks->get_socket(req->conn)->on_close.data;
-}
-/* Makes caller_of() work. */
-struct caller *caller_new(h2o_req_t *req);
 
 #endif

@@ -12,10 +12,8 @@
 #include "base/inbox.h"
 #include "base/listeners.h"
 #include "base/source.h"
-#include "http/h2o/answer_fields.h"
-#include "http/h2o/guard.h"
-#include "http/intake.h"
-#include "http/server.h"
+#include "front/options.h"
+#include "front/room.h"
 #include "replica/replica.h"
 #include "tiers/tiers.h"
 
@@ -35,9 +33,10 @@ struct http_server {
     uint64_t started_ms;
     struct budget *budget; /* Of buffers_bytes_max */
     struct rooms_shared rooms;
-    struct {                         /* For buffers.c */
-        _Atomic size_t held_bytes;   /* By the connections of all loops */
-        _Atomic uint64_t refused_ms; /* When an answer last found no room */
+    struct {                                              /* For buffers.c */
+        _Atomic size_t held_bytes;                        /* By the connections of all loops */
+        _Atomic uint64_t refused_ms;                      /* When an answer last found no room */
+        void (*look)(struct loop *loop, uint64_t now_ms); /* Measures what its connections hold */
     } buffers;
     _Atomic size_t kept_bytes; /* For shared_ranges.c */
     _Atomic uint32_t connections;
@@ -71,20 +70,17 @@ struct connection {
     struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
     struct remembered_caller *remembered; /* For caller.c */
     struct repeated_field *repeated_field;
-    struct guard guard;
-    struct intake intake;
-    struct answer_fields answer_fields;
     bool unknown;                /* Its first bytes have yet to say whether it is gRPC's */
     struct grpc_session *grpc;   /* NULL: libh2o's */
     struct websocket *websocket; /* NULL: it has not become one */
     int lingering_fd; /* For linger.c: a copy of the descriptor, which outlives this one; or -1 */
-    /* For watching.c */
+    /* For waiter.c */
     bool quiet; /* The HTTP/1 request waits for changes */
     size_t
         pinned_bytes; /* Of the blobs that its responses keep. Blobs count in the budget themselves */
     /* For room.c: what its bodies were granted, and how many wait */
     size_t granted_bytes, n_bodies_waiting;
-    /* The rest is for buffers.c, as of its last check. */
+    /* The rest is for patrol.c, as of its last check. */
     size_t held_bytes, answer_bytes; /* For its requests; for their answers, without blobs */
     bool receiving, answering;       /* Of at least one request */
     bool waiting;                    /* For an HTTP/1 request */
@@ -147,6 +143,8 @@ struct loop {
         uint64_t failure_warned_ms, flood_warned_ms;
     } handshakes;
     struct runners *runners;
+    struct topics *topics;
+    size_t n_keyless_waiters;   /* Waiting clients that watch no keys, but need a leader, too */
     struct watching *watching;  /* Requests that wait for changes */
     struct grpc_front *grpc;    /* NULL: there is no listener for it */
     struct request *spare;      /* For the next GET: most need one only for a moment */
@@ -169,23 +167,14 @@ struct loop {
     _Atomic uint64_t drain_until; /* Any thread: monotonic ms */
 };
 
-/* Gives a new connection to libh2o or to gRPC. `is_http2`: ALPN has chosen it. */
-void connection_serve(struct connection *connection, bool is_http2);
 /* Lets the loop watch a descriptor that someone else owns. NULL: there are no more descriptors. */
 h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback);
 /* Updates the loop's view of the replica. */
 void loop_view_renew(struct loop *loop);
 /* See replica_status.state_age_ms. Never less than the true age. Ask before the read. */
 uint64_t loop_state_age_ms(struct loop *loop);
-
-/* Takes over the listening sockets, even if it fails. etcd_listeners: those that take gRPC, too; may be empty */
-int loop_open(struct loop *loop, struct http_server *server, const struct listeners *listeners,
-              const struct listeners *etcd_listeners, char *error_text, size_t error_text_size);
-/* Call this when the thread has ended. Keeps only the inbox, for operations that have yet to
- * return. */
-void loop_close(struct loop *loop);
-/* Takes the operations that have returned, and frees the inbox. None may return afterwards. */
-void loop_free(struct loop *loop);
-int loop_start(struct loop *loop);
+/* Whether this node has yet to get its first data from a cluster. It then cannot answer even a stale read: clients
+ * would take its empty store for deleted keys. */
+bool loop_lacks_state(struct loop *loop);
 
 #endif

@@ -3,13 +3,10 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
-#include "http/respond.h"
 #include "security/audit.h"
 #include "security/token.h"
 
 #include <assert.h>
-#include <inttypes.h>
-#include <stdio.h>
 
 struct job {
     struct login login; /* First */
@@ -109,24 +106,6 @@ void password_replies(struct loop *loop)
         }
         request_let_go(job->request);
         free(job);
-    }
-}
-
-void password_refuse(h2o_req_t *req, struct loop *loop, const struct password_answer *answer)
-{
-    if (answer->result == LOGIN_WRONG) {
-        caller_new(req)->identity = answer->identity;
-        caller_refuse(req, loop, VERDICT_UNKNOWN, RIGHT_SELF);
-    } else if (answer->result == LOGIN_SLOWED) {
-        char *seconds = h2o_mem_alloc_pool(&req->pool, sizeof(H2O_UINT64_LONGEST_STR));
-        const int n = sprintf(seconds, "%" PRIu64, (answer->wait_ms + 999) / 1000);
-        h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_RETRY_AFTER, NULL, seconds,
-                       (size_t)n);
-        respond_error(req, loop, 429, "too_many_logins",
-                      "too many wrong passwords came from this address: wait, and try again",
-                      OUTCOME_NOT_APPLIED);
-    } else {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
     }
 }
 

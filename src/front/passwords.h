@@ -24,9 +24,6 @@ void password_begin_check(struct request *request, h2o_iovec_t name, h2o_iovec_t
                           password_done done);
 void password_begin_hash(struct request *request, h2o_iovec_t password, password_done done);
 
-/* Answers a request whose check was not LOGIN_DONE: 401, 429 "too_many_logins" or 503. */
-void password_refuse(h2o_req_t *req, struct loop *loop, const struct password_answer *answer);
-
 /* A login of login_ttl_ms for the identity of a check. False: it no longer holds. */
 #define PASSWORD_LOGIN_BYTES 256
 bool password_login(struct loop *loop, const struct client_identity *identity,

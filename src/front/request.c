@@ -5,11 +5,8 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "front/caller.h"
-#include "front/forward.h"
-#include "http/respond.h"
 
 #include <assert.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -110,11 +107,6 @@ void request_leave(struct request *request)
     request_release(request);
 }
 
-static void pool_disposed(void *pointer)
-{
-    request_leave(*(struct request **)pointer);
-}
-
 /* If true, no other operation or read may begin. */
 static bool is_full(const struct loop *loop)
 {
@@ -140,45 +132,6 @@ static void request_begin(struct request *request)
     request_list(request);
 }
 
-/* Ties the request to its h2o_req_t. From now on it waits. */
-static void request_attach(struct request *request, h2o_req_t *req)
-{
-    struct request **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), pool_disposed);
-
-    *hook = request;
-    request->req = req;
-    request->caller = caller_of(req);
-    request_begin(request);
-}
-
-static void too_many(h2o_req_t *req, struct loop *loop)
-{
-    metrics_add(METRIC_REFUSED_BUSY, 1);
-    respond_unavailable(req, loop, "busy", "too many requests are waiting", OUTCOME_NOT_APPLIED);
-}
-
-static void respond_no_memory(h2o_req_t *req, struct loop *loop)
-{
-    respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
-}
-
-struct request *request_new(h2o_req_t *req, struct loop *loop)
-{
-    struct request *request;
-
-    if (is_full(loop)) {
-        too_many(req, loop);
-        return NULL;
-    }
-    request = request_allocate(loop);
-    if (request == NULL) {
-        respond_no_memory(req, loop);
-        return NULL;
-    }
-    request_attach(request, req);
-    return request;
-}
-
 struct request *request_new_call(struct loop *loop, void (*refused)(struct request *, int status),
                                  int *ret_status)
 {
@@ -196,15 +149,27 @@ struct request *request_new_call(struct loop *loop, void (*refused)(struct reque
     return request;
 }
 
+static void request_stop(struct request *request)
+{
+    assert(request->waits);
+    request->waits = false;
+    request_unlist(request);
+}
+
 h2o_req_t *request_take(struct request *request)
 {
     h2o_req_t *req = request->req;
 
-    assert(request->waits);
-    request->waits = false;
+    request_stop(request);
     request->req = NULL;
-    request_unlist(request);
     return req;
+}
+
+static void give_up(struct request *request, int status, const char *cause)
+{
+    request_stop(request);
+    request->cause = cause;
+    request->refused(request, status);
 }
 
 /* ---- Operations ---- */
@@ -234,12 +199,7 @@ static void request_refuse(struct request *request, int status)
     if (status == REPLICA_BUSY) {
         metrics_add(METRIC_REFUSED_BUSY, 1);
     }
-    if (request->refused != NULL) {
-        request_take(request);
-        request->refused(request, status);
-    } else {
-        respond_replica_error(request, status, true);
-    }
+    give_up(request, status, NULL);
 }
 
 int request_try_submit(struct request *request, struct replica_operation *operation,
@@ -248,7 +208,7 @@ int request_try_submit(struct request *request, struct replica_operation *operat
     operation->owner = request;
     operation->reply = request->loop->inbox;
     operation->forward =
-        operation->forward || request->req == NULL || forward_wanted(request->req, request->loop);
+        operation->forward || request->redirects == NULL || !request->redirects(request);
     operation->allowed_by = loop_grants(request->loop)->version + 1;
     request->replied = replied;
     request->outcome_known = false;
@@ -490,17 +450,18 @@ int request_get(struct loop *loop, const char *key, size_t key_len,
 }
 
 /* So a read that needs no disk is answered even if too many requests wait. */
-struct request *request_new_reading(h2o_req_t *req, struct loop *loop)
+struct request *request_get_wait(struct loop *loop, void (*refused)(struct request *, int status))
 {
     struct request *request = loop->spare;
 
     if (is_full(loop)) {
         tiers_reader_cancel(loop->reader, &request->read);
-        too_many(req, loop);
+        metrics_add(METRIC_REFUSED_BUSY, 1);
         return NULL;
     }
     loop->spare = NULL;
-    request_attach(request, req);
+    request->refused = refused;
+    request_begin(request);
     began_reading(request);
     return request;
 }
@@ -509,27 +470,6 @@ struct request *request_new_reading(h2o_req_t *req, struct loop *loop)
 
 #define LOOK_US 1000000
 
-static void give_up(struct request *request, const char *code, int status, const char *message)
-{
-    if (request->refused != NULL) {
-        request_take(request);
-        request->refused(request, status);
-        return;
-    }
-    respond_unavailable(request_take(request), request->loop, code, message,
-                        request->outcome_known ? OUTCOME_NOT_APPLIED : OUTCOME_UNKNOWN);
-}
-
-bool request_client_is_gone(const h2o_req_t *req)
-{
-    struct tcp_info info = {0};
-    socklen_t size = sizeof(info);
-    int fd = h2o_socket_get_fd(req->conn->callbacks->get_socket(req->conn));
-
-    return req->version < 0x200 && getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-           info.tcpi_state != TCP_ESTABLISHED;
-}
-
 /* Ends the requests that must know of it, if their clients are gone. */
 static void vanished_look(struct loop *loop)
 {
@@ -537,13 +477,10 @@ static void vanished_look(struct loop *loop)
 
     for (; request != NULL; request = next) {
         next = request->newer;
-        if (request->vanished != NULL && request->req != NULL &&
-            request_client_is_gone(request->req)) {
+        if (request->vanished != NULL && request_is_abandoned(request)) {
             metrics_add(METRIC_REQUESTS_VANISHED, 1);
             request->vanished(request);
-            request->req->http1_is_persistent = 0;
-            give_up(request, "timeout", REPLICA_UNKNOWN,
-                    "the client has ended its side of the connection");
+            give_up(request, REPLICA_UNKNOWN, "the client has ended its side of the connection");
         }
     }
 }
@@ -558,8 +495,8 @@ static void time_out(struct request *request)
     bool hangs = status.cold_disk.state == REPLICA_COLD_HANGS;
     snprintf(message, sizeof(message), "the request was not answered in time%s%s",
              hangs ? "; " : "", hangs ? status.cold_disk.cause : "");
-    give_up(request, "timeout",
-            hangs && request->outcome_known ? REPLICA_COLD_DISK : REPLICA_UNKNOWN, message);
+    give_up(request, hangs && request->outcome_known ? REPLICA_COLD_DISK : REPLICA_UNKNOWN,
+            message);
 }
 
 void request_expire(struct loop *loop)
@@ -589,7 +526,6 @@ void request_expire(struct loop *loop)
 void request_end_all(struct loop *loop)
 {
     while (loop->waiting_oldest != NULL) {
-        give_up(loop->waiting_oldest, "shutting_down", REPLICA_SHUTDOWN,
-                replica_strerror(REPLICA_SHUTDOWN));
+        give_up(loop->waiting_oldest, REPLICA_SHUTDOWN, replica_strerror(REPLICA_SHUTDOWN));
     }
 }

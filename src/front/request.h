@@ -1,8 +1,7 @@
 /* A request that waits for Raft or for a disk.
  *
- * h2o may free an h2o_req_t at any time, for example when a connection closes. So a waiting request
- * has a struct request of its own. A hook in the pool of the h2o_req_t sets `req` to NULL when that
- * happens. A request that came by another protocol has no h2o_req_t: request_new_call().
+ * A client may go away at any time. So a waiting request has a struct of its own, whatever its protocol.
+ * http/request.h ties it to a request of libh2o.
  *
  * References: the pool or the caller has one, and so has each unfinished operation or read. The last one
  * frees the struct. Do not touch the h2o_req_t after an answer is sent, because sending may free it.
@@ -21,11 +20,18 @@
 
 struct request {
     bool waits;     /* Neither answered nor vanished */
-    h2o_req_t *req; /* NULL if it does not wait, or came by another protocol */
-    /* Answers a request of another protocol that the server gives up, for the reason of a REPLICA_ code. */
+    h2o_req_t *req; /* For HTTP only; the front never reads it. NULL once it does not wait */
+    /* Answers a request that the server gives up, for the reason of a REPLICA_ code. It no longer waits. */
     void (*refused)(struct request *request, int status);
+    const char *
+        cause; /* During `refused`: why its waiting ends. NULL: the replica did not admit its operation */
+    /* Whether the client is to be sent to the leader. NULL: this node always asks the leader for it */
+    bool (*redirects)(const struct request *request);
+    /* For a protocol that does not notice a client's end by itself. After true, the connection closes with the
+     * answer. May be NULL */
+    bool (*is_abandoned)(struct request *request);
     struct loop *loop;
-    /* Signs its writes. Valid while it waits. The owner of a request of another protocol sets it; NULL: nobody */
+    /* Signs its writes. Valid while it waits. Its protocol sets it; NULL: nobody */
     const struct caller *caller;
     unsigned references;
     bool listed;
@@ -50,14 +56,11 @@ struct request {
 };
 
 /* Reads a key as tiers_reader_get() does, without a struct request: only a read from a disk needs one.
- * After TIERS_PENDING call request_new_reading() at once. */
+ * After TIERS_PENDING call request_get_wait() at once. */
 int request_get(struct loop *loop, const char *key, size_t key_len,
                 const struct tiers_record **ret_record);
-/* As request_new(), for that read. The caller sets `read_replied`. */
-struct request *request_new_reading(h2o_req_t *req, struct loop *loop);
-
-/* Returns NULL if too many requests wait, or if out of memory. The request is then answered. */
-struct request *request_new(h2o_req_t *req, struct loop *loop);
+/* As request_new_call(), for that read. The caller sets `read_replied`. NULL: too many requests wait. */
+struct request *request_get_wait(struct loop *loop, void (*refused)(struct request *, int status));
 
 /* Submits the operation and waits for `replied`. Takes over the operation. If the replica refuses
  * it at once, this function answers the request. */
@@ -74,15 +77,16 @@ void request_submit_consistent(struct request *request,
 /* Starts a read of the engine. The request is answered now or later. */
 void request_read(struct request *request);
 
-/* Whether the client of an HTTP/1 request has ended its side of the connection, or all of it. libh2o does
- * not read the connection while a request waits, so that only the kernel knows. */
-bool request_client_is_gone(const h2o_req_t *req);
+static inline bool request_is_abandoned(struct request *request)
+{
+    return request->waits && request->is_abandoned != NULL && request->is_abandoned(request);
+}
 
 /* Call this before an answer is sent: the request then no longer waits. Returns the h2o_req_t. */
 h2o_req_t *request_take(struct request *request);
 
-/* The same for a request of another protocol. Its caller answers it, and calls request_leave() at the end.
- * *ret_status: why there is no room for it, a REPLICA_ code. */
+/* Makes a waiting request. Its owner answers it, and calls request_leave() at the end.
+ * NULL: *ret_status says why there is no room for it, a REPLICA_ code. */
 struct request *request_new_call(struct loop *loop, void (*refused)(struct request *, int status),
                                  int *ret_status);
 /* The caller is gone. It may still wait. */

@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "front/caller.h"
-#include "front/forward.h"
 #include "front/watching_private.h"
 
 #include <assert.h>
@@ -42,7 +41,7 @@ static uint64_t host_state_age_ms(struct kv_call *call)
 
 static bool host_lacks_state(struct kv_call *call)
 {
-    return forward_lacks_state(runner_of(call)->loop);
+    return loop_lacks_state(runner_of(call)->loop);
 }
 
 /* ---- Opening and closing ---- */
@@ -115,20 +114,6 @@ void runner_close(struct runner *runner)
     h2o_timeout_unlink(&runner->timer);
     kv_call_close(&runner->call);
     request_release(runner->request);
-}
-
-static void runner_disposed(void *pointer)
-{
-    runner_close(pointer);
-}
-
-void *runner_new(struct request *request, size_t bytes, runner_done *done)
-{
-    struct runner *runner = h2o_mem_alloc_shared(&request->req->pool, bytes, runner_disposed);
-
-    memset(runner, 0, bytes);
-    runner_open(runner, request, done);
-    return runner;
 }
 
 /* ---- Reads. Each returns true if the step is done already ---- */

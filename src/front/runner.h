@@ -36,8 +36,6 @@ struct runner {
 /* The request has its caller. The runner is to be closed before the request is left. */
 void runner_open(struct runner *runner, struct request *request, runner_done *done);
 void runner_close(struct runner *runner);
-/* An open runner at the start of `bytes` zeros, in the pool of the request's h2o_req_t. The pool closes it. */
-void *runner_new(struct request *request, size_t bytes, runner_done *done);
 /* After a function that begins the call, and after KV_STEP_OUTSIDE. `done` comes now or later. */
 void runner_run(struct runner *runner);
 

@@ -98,10 +98,8 @@ static void look(struct waiting_client *client, uint64_t now_ms)
         fail(watch, KV_UNKNOWN_CALLER, 0);
     } else if (rights_have_changed(watch)) {
         wake(watch, KV_WATCH_RIGHTS, subscriber_revision(&watch->subscriber));
-    } else if (request->vanished == NULL && request->req != NULL &&
-               request_client_is_gone(request->req)) {
+    } else if (request->vanished == NULL && request_is_abandoned(request)) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
-        request->req->http1_is_persistent = 0;
         wake(watch, KV_WATCH_TIME_OVER, 0);
     } else if (subscriber_is_ahead(&watch->subscriber, now_ms, &watch->ahead_ms)) {
         wake(watch, KV_WATCH_AHEAD, 0);

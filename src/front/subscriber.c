@@ -3,9 +3,9 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "front/buffers.h"
 #include "front/page_text.h"
 #include "front/watching_private.h"
-#include "http/buffers.h"
 
 #include <stdlib.h>
 

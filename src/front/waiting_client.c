@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "front/buffers.h"
 #include "front/watching_private.h"
-#include "http/buffers.h"
 
 #define LOOK_MS         1000
 #define SLOT_MS         25

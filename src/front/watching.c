@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
-#include "http/buffers.h"
+#include "front/buffers.h"
 
 #include <stdlib.h>
 
@@ -124,7 +124,7 @@ static void inboxes_take(struct watching *watching)
 
 static void leader_check(struct watching *watching)
 {
-    if ((hub_watchers(watching->hub) > 0 || watching->topics.n_waiters > 0) &&
+    if ((hub_watchers(watching->hub) > 0 || watching->loop->n_keyless_waiters > 0) &&
         !waiting_has_leader(watching->loop)) {
         waiting_clients_end(watching, WAITER_NO_LEADER);
     }
@@ -152,7 +152,6 @@ void watching_turn(struct loop *loop)
         begin_ask(watching);
     }
     hub_run(watching->hub);
-    topics_turn(loop);
     formers_send(watching);
     catch_ups_look(watching);
     if (watching->stopping) {
@@ -169,7 +168,7 @@ void watching_turn(struct loop *loop)
 
 bool watching_is_due(const struct loop *loop)
 {
-    return hub_is_due(loop->watching->hub) || topics_are_due(loop);
+    return hub_is_due(loop->watching->hub);
 }
 
 void watching_stop(struct loop *loop)
@@ -202,7 +201,7 @@ int watching_open(struct loop *loop)
     h2o_linklist_init_anchor(&watching->catch_ups);
     watching->hub = hub_new(&options);
     watching->replies = inbox_new();
-    if (watching->hub == NULL || watching->replies == NULL || topics_open(loop) != 0) {
+    if (watching->hub == NULL || watching->replies == NULL) {
         return -1;
     }
     watching->replies_socket =
@@ -220,7 +219,6 @@ void watching_close(struct loop *loop)
         return;
     }
     watching->is_closed = true;
-    topics_close(loop);
     if (watching->subscribed) {
         feed_end(watching);
     }

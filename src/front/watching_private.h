@@ -3,7 +3,6 @@
 #ifndef TIERKV_FRONT_WATCHING_PRIVATE_H
 #define TIERKV_FRONT_WATCHING_PRIVATE_H
 
-#include "front/topics.h"
 #include "front/watching.h"
 
 #define WATCHING_SLOTS 64
@@ -18,7 +17,6 @@ struct question {
 struct watching {
     struct loop *loop;
     struct hub *hub;
-    struct topics topics;
     struct inbox *replies; /* Of the replica */
     h2o_socket_t *replies_socket, *feed_socket;
     bool woken;            /* Either of them is readable */

@@ -1,8 +1,8 @@
 /* See frames.h. */
 #include "grpc/frames.h"
 
+#include "front/credentials.h"
 #include "grpc/fields.h"
-#include "http/gate.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -184,7 +184,7 @@ static int token_take(struct grpc_session *session, int32_t id, enum grpc_creden
     if (stream == NULL) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
-    grpc_stream_identify(stream, credential, gate_bearer_read(value));
+    grpc_stream_identify(stream, credential, credentials_bearer_read(value));
     return 0;
 }
 

@@ -3,8 +3,8 @@
 #include "grpc/session.h"
 
 #include "base/clock.h"
+#include "front/tls_socket.h"
 #include "grpc/frames.h"
-#include "http/h2o/tls_socket.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -3,9 +3,9 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "front/buffers.h"
 #include "grpc/fields.h"
 #include "grpc/inflate.h"
-#include "http/buffers.h"
 #include "security/token.h"
 
 #include <assert.h>

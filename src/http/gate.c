@@ -1,7 +1,7 @@
 /* See gate.h. */
 #include "http/gate.h"
 
-#include "common/base64.h"
+#include "front/credentials.h"
 #include "front/passwords.h"
 #include "http/api.h"
 #include "http/respond.h"
@@ -34,46 +34,6 @@ bool gate_is_shut(struct loop *loop, const struct route *row)
     }
     loop_view_renew(loop);
     return loop->view.is_removed;
-}
-
-/* ---- Credentials ---- */
-
-/* Leaves out the scheme and the blanks after it, if the value begins so. */
-static bool scheme_skip(h2o_iovec_t *value, const char *scheme)
-{
-    size_t n = strlen(scheme);
-    if (value->len < n || !h2o_lcstris(value->base, n, scheme, n) ||
-        (value->len > n && value->base[n] != ' ')) {
-        return false;
-    }
-    while (n < value->len && value->base[n] == ' ') {
-        n++;
-    }
-    *value = h2o_iovec_init(value->base + n, value->len - n);
-    return true;
-}
-
-h2o_iovec_t gate_bearer_read(h2o_iovec_t value)
-{
-    scheme_skip(&value, "bearer");
-    return value;
-}
-
-bool gate_basic_read(h2o_mem_pool_t *pool, h2o_iovec_t value, h2o_iovec_t *ret_name,
-                     h2o_iovec_t *ret_password)
-{
-    if (!scheme_skip(&value, "basic")) {
-        return false;
-    }
-    h2o_iovec_t text = h2o_strdup(pool, value.base, value.len);
-    const char *colon = base64_decode_in_place(text.base, text.len, &text.len)
-                            ? memchr(text.base, ':', text.len)
-                            : NULL;
-    const size_t name_len = colon != NULL ? (size_t)(colon - text.base) : 0;
-    *ret_name = h2o_iovec_init(text.base, name_len);
-    *ret_password =
-        h2o_iovec_init(text.base + name_len + 1, colon != NULL ? text.len - name_len - 1 : 0);
-    return true;
 }
 
 /* ---- Requests ---- */
@@ -133,7 +93,7 @@ static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passin
                           struct caller *caller)
 {
     h2o_iovec_t name, password;
-    if (!gate_basic_read(&req->pool, passing->authorization, &name, &password)) {
+    if (!credentials_basic_read(&req->pool, passing->authorization, &name, &password)) {
         return false;
     }
     caller_identify(connection_of(req), (h2o_iovec_t){0}, caller);
@@ -176,7 +136,7 @@ void gate_pass(h2o_req_t *req, struct loop *loop)
                            : h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
     if (at != -1) {
         passing.authorization = req->headers.entries[at].value;
-        token = gate_bearer_read(passing.authorization);
+        token = credentials_bearer_read(passing.authorization);
         if (caller_recall(connection_of(req), token, caller)) {
             route(req, loop, &passing);
             return;

@@ -22,11 +22,4 @@ bool gate_is_shut(struct loop *loop, const struct route *row);
 /* Hands the request to its API, now or later, or refuses it. */
 void gate_pass(h2o_req_t *req, struct loop *loop);
 
-/* Splits the value of the field Authorization into a user and a password, which lie in the pool. False:
- * it is not of the scheme Basic. If it is, but malformed, the name is empty. */
-bool gate_basic_read(h2o_mem_pool_t *pool, h2o_iovec_t value, h2o_iovec_t *ret_name,
-                     h2o_iovec_t *ret_password);
-/* The token in such a value. */
-h2o_iovec_t gate_bearer_read(h2o_iovec_t value);
-
 #endif

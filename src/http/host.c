@@ -2,7 +2,7 @@
 #include "http/host.h"
 
 #include "front/caller.h"
-#include "http/h2o/tls_socket.h"
+#include "front/tls_socket.h"
 #include "http/respond.h"
 
 #include <arpa/inet.h>

@@ -2,9 +2,10 @@
 #include "http/intake.h"
 
 #include "front/loop.h"
+#include "front/tls_socket.h"
+#include "http/connection.h"
 #include "http/h2o/early_redirect.h"
 #include "http/h2o/framing.h"
-#include "http/h2o/tls_socket.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -50,7 +51,7 @@ size_t intake_body_bytes_max(const struct http_server *server)
 
 static bool is_http1(const struct connection *connection)
 {
-    return !connection->guard.past_preface && connection->grpc == NULL &&
+    return !http_of(connection)->guard.past_preface && connection->grpc == NULL &&
            connection->websocket == NULL;
 }
 
@@ -58,8 +59,8 @@ static void body_fit(struct connection *connection)
 {
     h2o_buffer_t **input = &connection->socket->input;
 
-    if (connection->intake.body.bytes > (*input)->capacity) {
-        intake_buffer_fit(input, connection->intake.body.bytes + SPARE_BYTES);
+    if (http_of(connection)->intake.body.bytes > (*input)->capacity) {
+        intake_buffer_fit(input, http_of(connection)->intake.body.bytes + SPARE_BYTES);
     }
 }
 
@@ -69,7 +70,7 @@ static void body_wait_ended(struct room *room, bool is_granted)
 
     if (is_granted) {
         body_fit(connection);
-        h2o_socket_read_start(connection->socket, connection->intake.on_read);
+        h2o_socket_read_start(connection->socket, http_of(connection)->intake.on_read);
     } else {
         early_answer(early_request_find(connection->socket), REFUSED_LENGTH);
     }
@@ -77,16 +78,16 @@ static void body_wait_ended(struct room *room, bool is_granted)
 
 void intake_abandon(struct connection *connection)
 {
-    if (room_waits(&connection->intake.body)) {
-        room_leave(&connection->intake.body);
-        h2o_socket_read_start(connection->socket, connection->intake.on_read);
+    if (room_waits(&http_of(connection)->intake.body)) {
+        room_leave(&http_of(connection)->intake.body);
+        h2o_socket_read_start(connection->socket, http_of(connection)->intake.on_read);
     }
 }
 
 size_t intake_allowance(struct connection *connection)
 {
     const h2o_buffer_t *input = connection->socket->input;
-    struct room *body = &connection->intake.body;
+    struct room *body = &http_of(connection)->intake.body;
 
     if (!is_http1(connection) || body->is_granted) {
         return STEP_BYTES;
@@ -117,9 +118,9 @@ void intake_complete(h2o_req_t *req)
 {
     struct connection *connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
 
-    if (connection->intake.body.is_granted) {
+    if (http_of(connection)->intake.body.is_granted) {
         struct room **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), body_disposed);
-        *hook = &connection->intake.body;
+        *hook = &http_of(connection)->intake.body;
     }
 }
 
@@ -177,13 +178,33 @@ static void on_readable(h2o_socket_t *socket, const char *error)
         error = n > 0 ? NULL : n == 0 ? h2o_socket_error_closed : h2o_socket_error_io;
     }
     if (allowance > 0 || error != NULL) {
-        connection->intake.on_read(socket, error);
+        http_of(connection)->intake.on_read(socket, error);
+    }
+}
+
+static void tls_socket_reader(h2o_socket_t *socket, const char *error)
+{
+    struct connection *connection = socket->on_close.data;
+    const size_t before = socket->input->size;
+
+    if (error == NULL && tls_socket_input_error(connection->tls) == NULL) {
+        const size_t allowance = intake_allowance(connection);
+        if (allowance == 0) {
+            return;
+        }
+        tls_socket_read(connection->tls, allowance);
+    }
+    error = error != NULL ? error : tls_socket_input_error(connection->tls);
+    if (socket->input->size > before) {
+        http_of(connection)->intake.on_read(socket, NULL);
+    } else if (error != NULL) {
+        http_of(connection)->intake.on_read(socket, error);
     }
 }
 
 h2o_socket_cb intake_reader(struct connection *connection, h2o_socket_cb on_read)
 {
-    connection->intake.on_read = on_read;
+    http_of(connection)->intake.on_read = on_read;
     h2o_socket_dont_read(connection->socket, 1);
     return connection->tls != NULL ? tls_socket_reader : on_readable;
 }

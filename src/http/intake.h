@@ -8,7 +8,7 @@
 #ifndef TIERKV_HTTP_INTAKE_H
 #define TIERKV_HTTP_INTAKE_H
 
-#include "http/room.h"
+#include "front/room.h"
 
 /* An HTTP/1 request up to this size needs no room. */
 #define INTAKE_FREE_BYTES (16u << 10)

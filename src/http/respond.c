@@ -3,9 +3,9 @@
 
 #include "base/metrics.h"
 #include "base/utf8.h"
+#include "front/tls_socket.h"
 #include "http/api.h"
 #include "http/h2o/answer_fields.h"
-#include "http/h2o/tls_socket.h"
 #include "json/text.h"
 
 #include <stdio.h>
@@ -347,8 +347,11 @@ const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error)
 
 void respond_replica_error(struct request *request, int error, bool write)
 {
-    struct loop *loop = request->loop;
-    h2o_req_t *req = request_take(request);
+    respond_replica_status(request_take(request), request->loop, error, write);
+}
+
+void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write)
+{
     /* A write may read before it begins. Answers to readers leave the outcome out. */
     const enum outcome not_applied = OUTCOME_NOT_APPLIED;
     const enum outcome unknown = write ? OUTCOME_UNKNOWN : OUTCOME_NOT_APPLIED;

@@ -4,7 +4,7 @@
 #define TIERKV_HTTP_RESPOND_H
 
 #include "base/blob.h"
-#include "front/request.h"
+#include "http/request.h"
 #include "http/uri.h"
 
 #include <jansson.h>
@@ -45,6 +45,9 @@ void respond_redirect(h2o_req_t *req, struct loop *loop);
 /* The same for a request that may have begun here: the 503 then says that the outcome is
  * unknown. */
 void respond_redirect_begun(h2o_req_t *req, struct loop *loop);
+/* Answers with a REPLICA_ code. */
+void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write);
+/* The same for a request that waits. */
 void respond_replica_error(struct request *request, int error, bool write);
 /* Starts a body of unknown length, and tells proxies to pass each piece on at once. */
 void respond_stream(h2o_req_t *req, h2o_generator_t *generator);

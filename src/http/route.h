@@ -3,7 +3,7 @@
 #ifndef TIERKV_HTTP_ROUTE_H
 #define TIERKV_HTTP_ROUTE_H
 
-#include "front/caller.h"
+#include "http/caller.h"
 
 struct route {
     const char *path;

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "common/base64.h"
-#include "http/buffers.h"
+#include "front/buffers.h"
 #include "http/h2o/linger.h"
 #include "http/respond.h"
 

@@ -1,6 +1,7 @@
 /* Any bytes as the field Authorization, as a token, and as a change of users and roles. The first byte
  * chooses. Nobody gets an identity without its secret, and no change leaves a cluster without an
  * administrator. */
+#include "front/credentials.h"
 #include "grants/change.h"
 #include "http/gate.h"
 #include "security/grant_json.h"
@@ -31,12 +32,12 @@ static void field_read(const struct grants *grants, h2o_iovec_t value)
     h2o_mem_pool_t pool;
     h2o_iovec_t name, password;
     h2o_mem_init_pool(&pool);
-    if (gate_basic_read(&pool, value, &name, &password)) {
+    if (credentials_basic_read(&pool, value, &name, &password)) {
         assert(name.len + password.len <= value.len && memchr(name.base, ':', name.len) == NULL);
         (void)grants_name_valid(name.base, name.len);
     }
     h2o_mem_clear_pool(&pool);
-    const h2o_iovec_t token = gate_bearer_read(value);
+    const h2o_iovec_t token = credentials_bearer_read(value);
     struct client_identity identity = {0};
     token_identify(grants, token.base, token.len, 0, &identity);
     assert(authorize(grants, &identity, RIGHT_SELF, (struct scope){.shape = SCOPE_CLUSTER}) ==

@@ -7,14 +7,15 @@
  * After a G the steps go to the port of gRPC. The path /u becomes a WebSocket. */
 #include "front_streams.h"
 
+#include "front/buffers.h"
 #include "front/caller.h"
 #include "front/loop.h"
 #include "grpc/front.h"
 #include "http/api.h"
-#include "http/buffers.h"
 #include "http/h2o/framing.h"
 #include "http/h2o/guard.h"
 #include "http/h2o/repeated_field.h"
+#include "server/patrol.h"
 
 #include "base/log.h"
 
@@ -167,6 +168,7 @@ static struct http_server server = {.options = {.idle_timeout_ms = IDLE_MS,
                                                 .max_body_bytes = BODY_BYTES_MAX,
                                                 .api = &no_api,
                                                 .grpc_api = &echo_api},
+                                    .buffers.look = patrol_look,
                                     .n_loops = 1};
 static struct loop loop = {.server = &server};
 
@@ -175,7 +177,7 @@ static void connection_closed(void *pointer)
     struct connection *connection = pointer;
 
     *connection->link = connection->next;
-    room_leave(&connection->intake.body);
+    room_leave(&http_of(connection)->intake.body);
     caller_forget(connection);
     repeated_field_forget(connection);
     free(connection);
@@ -183,7 +185,7 @@ static void connection_closed(void *pointer)
 
 static void connection_open(int fd, bool grpc)
 {
-    struct connection *connection = calloc(1, sizeof(*connection));
+    struct connection *connection = calloc(1, sizeof(struct http_connection));
     h2o_socket_t *socket =
         h2o_evloop_socket_create(loop.context.loop, fd, H2O_SOCKET_FLAG_IS_ACCEPTED_CONNECTION);
 
@@ -241,7 +243,7 @@ static void turn(void)
     }
     grpc_turn(&loop);
     mark_states();
-    buffers_check(&loop);
+    patrol_check(&loop);
     rooms_turn(&loop);
 }
 

@@ -2,6 +2,7 @@
 #include "api/access/access.h"
 #include "api/access/form.h"
 #include "api/access/submit.h"
+#include "front/credentials.h"
 #include "front/passwords.h"
 
 static void login_checked(struct request *request, const struct password_answer *answer)
@@ -36,7 +37,8 @@ static bool login_read(h2o_req_t *req, struct loop *loop, h2o_iovec_t *ret_name,
     *ret_password = form_text(json_object_get(body, "password"));
     return (ret_name->base != NULL && ret_password->base != NULL) ||
            (json_object_size(body) == 0 && at != -1 &&
-            gate_basic_read(&req->pool, req->headers.entries[at].value, ret_name, ret_password)) ||
+            credentials_basic_read(&req->pool, req->headers.entries[at].value, ret_name,
+                                   ret_password)) ||
            form_refuse(req, loop, "send {\"user\":\"…\",\"password\":\"…\"}, or use curl -u");
 }
 

@@ -3,6 +3,7 @@
 
 #include "api/consul/answer.h"
 #include "front/caller.h"
+#include "http/caller.h"
 #include "naming/item.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 
 #include "api/consul/query.h"
 #include "base/metrics.h"
-#include "http/buffers.h"
+#include "front/buffers.h"
 #include "http/respond.h"
 #include "json/text.h"
 

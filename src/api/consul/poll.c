@@ -3,6 +3,7 @@
 
 #include "api/consul/answer.h"
 #include "base/clock.h"
+#include "http/request.h"
 
 #include <stdatomic.h>
 

@@ -10,7 +10,8 @@
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
 #include "base/clock.h"
-#include "front/topics.h"
+#include "http/request.h"
+#include "http/topics.h"
 #include "json/writer.h"
 
 #include <inttypes.h>

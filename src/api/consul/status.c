@@ -4,6 +4,7 @@
 #include "api/consul/answer.h"
 #include "base/address.h"
 #include "front/caller.h"
+#include "http/caller.h"
 #include "naming/item.h"
 
 #include <inttypes.h>

@@ -15,6 +15,7 @@
 #include "base/metrics.h"
 #include "front/caller.h"
 #include "http/h2o/guard_body.h"
+#include "http/request.h"
 #include "watch/ranges.h"
 
 #include <inttypes.h>

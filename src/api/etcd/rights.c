@@ -3,6 +3,7 @@
 
 #include "api/etcd/call.h"
 #include "api/etcd/etcd.h"
+#include "front/credentials.h"
 #include "http/websocket.h"
 
 #include <string.h>
@@ -143,7 +144,7 @@ h2o_iovec_t etcd_token_of(h2o_req_t *req)
 {
     const h2o_iovec_t token = token_find(req);
 
-    return token.len > 0 ? token : gate_bearer_read(field_of(req, "authorization"));
+    return token.len > 0 ? token : credentials_bearer_read(field_of(req, "authorization"));
 }
 
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)

@@ -7,7 +7,7 @@
 #include "api/etcd/proto_read.h"
 #include "api/etcd/proto_write.h"
 #include "api/etcd/rights.h"
-#include "http/buffers.h"
+#include "front/buffers.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include "api/etcd/run.h"
 
 #include "api/etcd/json_read.h"
-#include "http/buffers.h"
+#include "front/buffers.h"
 #include "http/respond.h"
 
 #include <stdlib.h>

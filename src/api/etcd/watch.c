@@ -10,8 +10,8 @@
 #include "api/etcd/watch.h"
 
 #include "api/etcd/run.h"
-#include "front/watching.h"
 #include "http/respond.h"
+#include "http/waiter.h"
 
 #include <stdlib.h>
 

@@ -3,8 +3,8 @@
 
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
-#include "front/forward.h"
 #include "http/call_error.h"
+#include "http/forward.h"
 #include "http/respond.h"
 
 #include <inttypes.h>

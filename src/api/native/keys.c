@@ -9,8 +9,8 @@
 #include "api/native/txn.h"
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
-#include "front/forward.h"
 #include "http/body.h"
+#include "http/forward.h"
 #include "http/h2o/guard_body.h"
 #include "http/preferences.h"
 #include "http/query.h"
@@ -71,7 +71,7 @@ static void consistent_replied(struct request *request, const struct replica_ope
 static bool key_is_young_enough(struct loop *loop, const struct uri_query *query)
 {
     if (!query->stale_bounded) {
-        return !forward_lacks_state(loop);
+        return !loop_lacks_state(loop);
     }
     const uint64_t age_ms = loop_state_age_ms(loop);
     return age_ms != UINT64_MAX && age_ms <= query->stale_ms_max;

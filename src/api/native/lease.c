@@ -6,9 +6,9 @@
 
 #include "api/native/call.h"
 #include "api/native/keys.h"
-#include "front/forward.h"
 #include "front/request.h"
 #include "http/body.h"
+#include "http/forward.h"
 #include "http/parameters.h"
 #include "http/respond.h"
 #include "json/body_fault.h"

@@ -2,6 +2,7 @@
 #include "api/native/permit.h"
 
 #include "base/clock.h"
+#include "front/credentials.h"
 #include "front/subscriber.h"
 #include "http/gate.h"
 #include "security/token.h"
@@ -39,7 +40,7 @@ uint64_t permit_login_end_ms(h2o_req_t *req, struct loop *loop)
     if (at == -1) {
         return 0;
     }
-    const h2o_iovec_t token = gate_bearer_read(req->headers.entries[at].value);
+    const h2o_iovec_t token = credentials_bearer_read(req->headers.entries[at].value);
     const uint64_t end_ms =
         token_identify(grants, token.base, token.len, clock_wall_ms(), &identity);
     return end_ms != UINT64_MAX ? end_ms : 0;

@@ -17,7 +17,7 @@
 
 #include "api/native/permit.h"
 #include "base/metrics.h"
-#include "http/buffers.h"
+#include "front/buffers.h"
 #include "http/json_stream.h"
 #include "http/preferences.h"
 #include "http/respond.h"

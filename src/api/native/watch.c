@@ -18,11 +18,11 @@
 #include "api/native/watch_stream.h"
 #include "api/native/watch_text.h"
 #include "base/clock.h"
-#include "front/forward.h"
 #include "front/request.h"
-#include "front/watching.h"
+#include "http/forward.h"
 #include "http/parameters.h"
 #include "http/respond.h"
+#include "http/waiter.h"
 
 #include <inttypes.h>
 #include <stddef.h>

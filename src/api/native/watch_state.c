@@ -4,6 +4,7 @@
 #include "front/caller.h"
 #include "front/runner.h"
 #include "front/subscriber.h"
+#include "http/caller.h"
 
 #include <stdlib.h>
 #include <string.h>

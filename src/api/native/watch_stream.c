@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "http/preferences.h"
 #include "http/respond.h"
+#include "http/waiter.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "api/ops/backup.h"
 
 #include "front/caller.h"
-#include "front/forward.h"
+#include "http/forward.h"
 #include "http/parameters.h"
 #include "http/respond.h"
 #include "storage/backups.h"

@@ -2,9 +2,9 @@
 #include "api/ops/members.h"
 
 #include "front/caller.h"
-#include "front/forward.h"
 #include "front/request.h"
 #include "http/body.h"
+#include "http/forward.h"
 #include "http/h2o/guard_body.h"
 #include "http/query.h"
 #include "http/respond.h"
@@ -334,7 +334,7 @@ void members_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct replica_status status;
 
-    if (forward_lacks_state(loop)) {
+    if (loop_lacks_state(loop)) {
         respond_unavailable(req, loop, "no_leader", "this node belongs to no cluster yet",
                             OUTCOME_NONE);
         return;

@@ -7,6 +7,7 @@
 #include "http/h2o/answer_fields.h"
 
 #include "front/loop.h"
+#include "http/connection.h"
 
 #include <dlfcn.h>
 #include <h2o/http2_internal.h>
@@ -272,7 +273,7 @@ void h2o_hpack_flatten_response(h2o_buffer_t **buf, h2o_hpack_header_table_t *he
     const h2o_http2_conn_t *http2 =
         H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _output_header_table, header_table);
     struct connection *connection = http2->sock->on_close.data;
-    struct answer_fields *fields = &connection->answer_fields;
+    struct answer_fields *fields = &http_of(connection)->answer_fields;
     h2o_iovec_t date = {ts->str->rfc1123, H2O_TIMESTR_RFC1123_LEN};
     const size_t at = (*buf)->size;
 

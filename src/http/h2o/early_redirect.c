@@ -3,7 +3,7 @@
  * leader in between, it redirects the client to itself. Runs on the connection's loop. */
 #include "http/h2o/early_redirect.h"
 
-#include "front/forward.h"
+#include "http/forward.h"
 #include "http/h2o/linger.h"
 
 #include <string.h>

@@ -14,14 +14,15 @@
 #include "http/h2o/guard.h"
 
 #include "base/clock.h"
+#include "front/buffers.h"
 #include "front/loop.h"
-#include "http/buffers.h"
+#include "front/tls_socket.h"
+#include "http/connection.h"
 #include "http/h2o/guard_body.h"
 #include "http/h2o/guard_clock.h"
 #include "http/h2o/guard_expect.h"
 #include "http/h2o/guard_frames.h"
 #include "http/h2o/guard_http1.h"
-#include "http/h2o/tls_socket.h"
 
 #include <h2o/http2_internal.h>
 
@@ -53,7 +54,7 @@ static struct guard *guard_of(const h2o_socket_t *socket)
 {
     struct connection *connection = socket->on_close.data;
 
-    return &connection->guard;
+    return &http_of(connection)->guard;
 }
 
 /* ---- Requests that come to nothing ---- */
@@ -203,7 +204,8 @@ static bool input_parse(h2o_socket_t *socket, const struct harmless *frames)
         return false;
     }
     struct connection *connection = socket->on_close.data;
-    answer_fields_resize(&connection->answer_fields, http2->peer_settings.header_table_size);
+    answer_fields_resize(&http_of(connection)->answer_fields,
+                         http2->peer_settings.header_table_size);
     return true;
 }
 

@@ -5,6 +5,8 @@
 #include "http/h2o/guard_body.h"
 
 #include "front/loop.h"
+#include "http/h2o/guard.h"
+#include "http/intake.h"
 
 #include <h2o/http2_internal.h>
 

@@ -6,6 +6,7 @@
 #include "http/h2o/guard_expect.h"
 
 #include "front/loop.h"
+#include "http/connection.h"
 #include "http/h2o/repeated_field.h"
 
 #include <dlfcn.h>
@@ -32,7 +33,7 @@ static void write_continue(h2o_http2_conn_t *http2, uint32_t stream_id)
     static const uint8_t status[] = {0x08, 3, '1', '0', '0'};
     struct connection *connection = http2->sock->on_close.data;
     uint8_t fields[ANSWER_FIELDS_BEGIN_BYTES_MAX + sizeof(status)];
-    size_t n = answer_fields_begin(&connection->answer_fields,
+    size_t n = answer_fields_begin(&http_of(connection)->answer_fields,
                                    http2->peer_settings.header_table_size, fields);
     h2o_iovec_t frame;
 

@@ -13,10 +13,10 @@
 
 #include "base/metrics.h"
 #include "front/loop.h"
+#include "front/tls_socket.h"
 #include "http/h2o/early_redirect.h"
 #include "http/h2o/linger.h"
 #include "http/h2o/malformed.h"
-#include "http/h2o/tls_socket.h"
 
 #include <dlfcn.h>
 #include <inttypes.h>

@@ -1,6 +1,7 @@
 /* Bodies and large values wait for room in the memory budget. The tests fill the budget themselves. */
 #include "grpc_fixture.h"
 
+#include "http/intake.h"
 #include "lib/wire.h"
 #include "raw_client.h"
 

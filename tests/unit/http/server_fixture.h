@@ -6,7 +6,7 @@
 #include "api/routes.h"
 #include "fake_replica.h"
 
-#include "http/server.h"
+#include "server/server.h"
 #include "watch/feed.h"
 
 #include "lib/http.h"

@@ -6,10 +6,10 @@
 #include "api/consul/naming/form.h"
 #include "api/consul/naming/memo.h"
 #include "api/consul/poll.h"
-#include "front/topics.h"
-#include "http/buffers.h"
+#include "front/buffers.h"
 #include "http/parameters.h"
 #include "http/respond.h"
+#include "http/topics.h"
 #include "kv/view.h"
 
 #include <inttypes.h>

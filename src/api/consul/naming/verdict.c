@@ -5,6 +5,7 @@
 #include "api/consul/naming/render.h"
 #include "api/consul/naming/writes.h"
 #include "api/consul/poll.h"
+#include "http/caller.h"
 #include "http/preferences.h"
 #include "naming/registry.h"
 #include "security/services.h"

@@ -10,6 +10,7 @@
 #include "api/consul/naming/registration.h"
 #include "api/consul/query.h"
 #include "front/caller.h"
+#include "http/request.h"
 #include "naming/registry.h"
 
 #include <arpa/inet.h>

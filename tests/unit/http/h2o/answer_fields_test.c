@@ -19,7 +19,7 @@
 struct client {
     h2o_http2_conn_t http2;
     h2o_socket_t socket;
-    struct connection connection;
+    struct http_connection connection;
     nghttp2_hd_inflater *inflater;
     h2o_mem_pool_t pool;
     struct random random;

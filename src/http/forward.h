@@ -1,6 +1,6 @@
 /* Whether this node asks the leader in the client's place, instead of redirecting the client. */
-#ifndef TIERKV_FRONT_FORWARD_H
-#define TIERKV_FRONT_FORWARD_H
+#ifndef TIERKV_HTTP_FORWARD_H
+#define TIERKV_HTTP_FORWARD_H
 
 #include "front/loop.h"
 
@@ -9,8 +9,5 @@ bool forward_wanted(const h2o_req_t *req, const struct loop *loop);
 /* For a read that this node cannot answer by its own state: whether it gets a read index instead of redirecting
  * the client. A leader without its lease does, since it knows no better node. */
 bool forward_confirms(const h2o_req_t *req, struct loop *loop);
-/* Whether this node has yet to get its first data from a cluster. It then cannot answer even a stale read: clients
- * would take its empty store for deleted keys. */
-bool forward_lacks_state(struct loop *loop);
 
 #endif

@@ -1,6 +1,6 @@
-/* The front: N libh2o loops that speak HTTP/1.1 and HTTP/2 with clients. */
-#ifndef TIERKV_HTTP_SERVER_H
-#define TIERKV_HTTP_SERVER_H
+/* The settings of the front loops, and what they borrow from the rest of the node. */
+#ifndef TIERKV_FRONT_OPTIONS_H
+#define TIERKV_FRONT_OPTIONS_H
 
 #include "tiers/cost.h"
 
@@ -19,7 +19,6 @@ struct naming_registry;
 struct replica;
 struct tiers;
 struct tls;
-struct http_server;
 
 /* Connections that are accepted beyond connections_max. They serve health checks, and tell other
  * clients that the node is busy. */
@@ -66,24 +65,5 @@ struct http_server_options {
     struct tiers_cost_tiers tier_prices;    /* Defaults of /tiers/cost: price per GB and month */
     struct tiers_cost_tiers tier_latencies; /* and latency of a read in microseconds */
 };
-
-/* Binds the sockets and starts the threads. On failure error_text explains why. */
-int http_server_start(const struct http_server_options *options, struct http_server **ret_server,
-                      char *error_text, size_t error_text_size);
-/* The port that the server listens on. */
-uint16_t http_server_port(const struct http_server *server);
-/* The same for etcd_listen. */
-uint16_t http_server_etcd_port(const struct http_server *server);
-/* Stops accepting connections. Waits at most `drain_ms` for requests in progress, and answers 503
- * to the rest. Then closes all connections and joins the threads. A peer that does not take its
- * answer can delay this by another second.
- *
- * The replica must still run, but need not answer: it may keep operations afterwards. The engine is
- * no longer read.
- */
-void http_server_stop(struct http_server *server, uint32_t drain_ms);
-/* Frees the server and the returned operations. Call it after the server and then the replica have
- * stopped, because the replica returns all operations when it stops. `server` may be NULL. */
-void http_server_free(struct http_server *server);
 
 #endif

@@ -1,5 +1,5 @@
 /* See room.h. A body or a read of the history first waits for its share, and then for the budget like everything else. */
-#include "http/room.h"
+#include "front/room.h"
 
 #include "base/clock.h"
 #include "base/metrics.h"
@@ -199,38 +199,6 @@ void room_leave(struct room *room)
         room->sender->granted_bytes -= room->bytes;
     }
     room->is_granted = room->has_share = false;
-}
-
-/* ---- Requests ---- */
-
-struct awaiting {
-    struct room room; /* First */
-    h2o_req_t *req;
-    room_go_on *go_on;
-    void *own;
-};
-
-static void awaiting_disposed(void *pointer)
-{
-    room_leave(pointer);
-}
-
-static void awaiting_ended(struct room *room, bool is_granted)
-{
-    const struct awaiting *awaiting = (struct awaiting *)room;
-
-    awaiting->go_on(awaiting->own, awaiting->req, room->loop, is_granted ? room : NULL);
-}
-
-void room_await(h2o_req_t *req, struct loop *loop, size_t bytes, room_go_on *go_on, void *own)
-{
-    struct awaiting *awaiting =
-        h2o_mem_alloc_shared(&req->pool, sizeof(*awaiting), awaiting_disposed);
-
-    *awaiting = (struct awaiting){.req = req, .go_on = go_on, .own = own};
-    if (room_ask(&awaiting->room, loop, bytes, awaiting_ended)) {
-        go_on(own, req, loop, &awaiting->room);
-    }
 }
 
 /* ---- The loop ---- */

@@ -5,8 +5,8 @@
  * - Reads of the history get an eighth. One thread serves them, so that more of them would only wait there.
  * - An eighth of the budget is open to small things, even while a large request waits for all the rest.
  * - There is always room for one thing, if the budget holds little but open requests and bodies. */
-#ifndef TIERKV_HTTP_ROOM_H
-#define TIERKV_HTTP_ROOM_H
+#ifndef TIERKV_FRONT_ROOM_H
+#define TIERKV_FRONT_ROOM_H
 
 #include "base/budget.h"
 
@@ -47,12 +47,7 @@ static inline bool room_waits(const struct room *room)
     return room->link.next != NULL;
 }
 
-/* Lets a request wait for room. The room lives in the request's pool; the owner of `go_on` may leave it earlier.
- * `room` is NULL if none was granted. */
-typedef void room_go_on(void *own, h2o_req_t *req, struct loop *loop, struct room *room);
-void room_await(h2o_req_t *req, struct loop *loop, size_t bytes, room_go_on *go_on, void *own);
-
-/* The same without waiting, for owners that remember the size themselves. */
+/* As room_ask(), but without waiting, for owners that remember the size themselves. */
 bool room_take(struct http_server *server, size_t bytes);
 void room_force(struct http_server *server, size_t bytes);
 void room_give(struct http_server *server, size_t bytes);

@@ -1,5 +1,5 @@
-/* The requests that wait for changes: see watching.h. */
-#include "front/watching.h"
+/* See waiter.h. */
+#include "http/waiter.h"
 
 #include "base/clock.h"
 #include "base/metrics.h"

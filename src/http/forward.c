@@ -1,5 +1,5 @@
 /* See forward.h. Runs on the loop's thread. */
-#include "front/forward.h"
+#include "http/forward.h"
 
 #include "http/parameters.h"
 
@@ -26,16 +26,4 @@ bool forward_confirms(const h2o_req_t *req, struct loop *loop)
 {
     loop_view_renew(loop);
     return loop->view.role == REPLICA_LEADER || forward_wanted(req, loop);
-}
-
-bool forward_lacks_state(struct loop *loop)
-{
-    struct replica_status status;
-
-    loop_view_renew(loop);
-    if (loop->view.role != REPLICA_JOINING) {
-        return false;
-    }
-    replica_status(loop->server->options.replica, &status);
-    return status.applied_index == 0;
 }

@@ -1,6 +1,6 @@
 /* See tls_socket.h. OpenSSL reads from the room's input and writes to the room's output. Both are empty again
  * before any callback runs. OpenSSL keeps the start of an incomplete record itself. */
-#include "http/h2o/tls_socket.h"
+#include "front/tls_socket.h"
 
 #include "base/text.h"
 
@@ -173,26 +173,17 @@ static void input_take(struct tls_socket *tls)
     }
 }
 
-void tls_socket_reader(h2o_socket_t *socket, const char *error)
+const char *tls_socket_input_error(const struct tls_socket *tls)
 {
-    struct connection *connection = socket->on_close.data;
-    struct tls_socket *tls = connection->tls;
-    const size_t before = socket->input->size;
-    if (error == NULL && tls->input_error == NULL) {
-        const size_t allowance = intake_allowance(connection);
-        if (allowance == 0) {
-            return;
-        }
-        if (input_receive(tls, allowance < INPUT_BYTES ? allowance : INPUT_BYTES)) {
-            input_take(tls);
-        } else {
-            tls->input_error = h2o_socket_error_closed;
-        }
-    }
-    if (socket->input->size > before) {
-        connection->intake.on_read(socket, NULL);
-    } else if (error != NULL || tls->input_error != NULL) {
-        connection->intake.on_read(socket, error != NULL ? error : tls->input_error);
+    return tls->input_error;
+}
+
+void tls_socket_read(struct tls_socket *tls, size_t bytes_max)
+{
+    if (input_receive(tls, bytes_max < INPUT_BYTES ? bytes_max : INPUT_BYTES)) {
+        input_take(tls);
+    } else {
+        tls->input_error = h2o_socket_error_closed;
     }
 }
 

@@ -4,8 +4,8 @@
  * second. Further ones wait for their turn, and are refused if that is far off. A handshake that fails or is
  * abandoned counts several times. So does one that takes much processor time, since the client chooses the
  * algorithms. Runs on the loop's thread. */
-#ifndef TIERKV_HTTP_HANDSHAKE_H
-#define TIERKV_HTTP_HANDSHAKE_H
+#ifndef TIERKV_SERVER_HANDSHAKE_H
+#define TIERKV_SERVER_HANDSHAKE_H
 
 #include "front/loop.h"
 

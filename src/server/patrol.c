@@ -1,14 +1,14 @@
-/* See buffers.h. Reads libh2o's internal state of HTTP/2 streams, by a header of the library's
+/* See patrol.h. Reads libh2o's internal state of HTTP/2 streams, by a header of the library's
  * package. */
-#include "http/buffers.h"
+#include "server/patrol.h"
 
 #include "base/clock.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "front/buffers.h"
+#include "front/tls_socket.h"
 #include "grpc/front.h"
-#include "http/h2o/tls_socket.h"
-#include "http/handshake.h"
+#include "http/intake.h"
 #include "http/websocket.h"
+#include "server/handshake.h"
 #include "watch/feed.h"
 
 #include <h2o/http2_internal.h>
@@ -22,15 +22,11 @@
  * often. */
 #define CHECK_MS         20
 #define CHECK_MANY_MS    100
-#define LOOK_AGAIN_MS    2 /* If an answer finds no room */
 #define MANY_CONNECTIONS 1000
 #define MOVED_PER_S_MIN  1024 /* Bytes. An occasional PING is no progress */
 /* After requests have waited for memory for this time, clients below that rate are cut. */
 #define PRESSED_MS       1000
 #define SLOW_BYTES_PER_S (64u << 10)
-#define CUT_WARN_MS      60000
-/* A loop counts answers in such steps, so that few of them touch the shared budget. */
-#define STEP_BYTES (32u << 10)
 
 /* Estimates. A request has libh2o's struct and pool, beside its body. */
 #define REQUEST_BYTES 6144
@@ -139,13 +135,6 @@ static void look_at_frames(const h2o_context_t *context)
     }
 }
 
-/* All that would come free with the connection, unless others share its blobs. */
-static size_t weight_of(const struct connection *connection)
-{
-    return connection->held_bytes + connection->answer_bytes + connection->pinned_bytes +
-           connection->granted_bytes;
-}
-
 /* Memory of watches that belongs to no loop. The first loop counts it. */
 static size_t other_bytes(const struct loop *loop)
 {
@@ -189,8 +178,8 @@ static void held_publish(struct loop *loop)
     loop->buffers.spare_bytes = loop->buffers.made_bytes = 0;
 }
 
-/* Measures what all connections hold now. Blobs and the rooms of bodies are in the budget already. */
-static void connections_look(struct loop *loop, uint64_t now)
+/* Blobs and the rooms of bodies are in the budget already. */
+void patrol_look(struct loop *loop, uint64_t now)
 {
     const h2o_globalconf_t *config = loop->context.globalconf;
     struct connection *connection;
@@ -306,21 +295,6 @@ static bool is_idle(struct connection *connection, uint64_t now)
 
 /* ---- Cutting ---- */
 
-void buffers_tell_cut(struct connection *connection, const char *reason)
-{
-    struct loop *loop = connection->loop;
-    uint64_t now = clock_now_ms();
-
-    connection->cut = true;
-    metrics_add(METRIC_CONNECTIONS_CUT, 1);
-    if (loop->buffers.warned_ms != 0 && now - loop->buffers.warned_ms < CUT_WARN_MS) {
-        return;
-    }
-    loop->buffers.warned_ms = now;
-    log_warning("a connection was cut", LOG_TEXT("reason", reason),
-                LOG_U64("held_bytes", weight_of(connection)));
-}
-
 static void connection_cut(struct connection *connection, const char *reason)
 {
     buffers_tell_cut(connection, reason);
@@ -328,19 +302,11 @@ static void connection_cut(struct connection *connection, const char *reason)
     intake_abandon(connection);
 }
 
-/* The most that all connections may hold. */
-static size_t held_bytes_max(const struct http_server *server)
-{
-    const size_t most = budget_max(server->budget), least = room_bytes_max(server);
-
-    return most > least ? most : least;
-}
-
 /* Requests and the first bytes of bodies arrive without asking. They may exceed the budget by a quarter, so that
  * they cost nobody the connection while a large answer leaves. */
 static bool is_overdrawn(const struct http_server *server)
 {
-    const size_t most = held_bytes_max(server), held = server->buffers.held_bytes;
+    const size_t most = buffers_held_bytes_max(server), held = server->buffers.held_bytes;
 
     return held > most || (held > most / 2 && budget_used(server->budget) > most + most / 4);
 }
@@ -381,7 +347,7 @@ static struct connection *slow_find(const struct loop *loop, bool readers)
          connection = connection->next) {
         if (!connection->cut &&
             (connection->sends_slowly || (readers && connection->reads_slowly)) &&
-            (found == NULL || weight_of(connection) > weight_of(found))) {
+            (found == NULL || buffers_weight_of(connection) > buffers_weight_of(found))) {
             found = connection;
         }
     }
@@ -405,11 +371,11 @@ static void slow_cut(struct loop *loop, uint64_t now)
                            (connection = slow_find(loop, wanted > 0)) != NULL;) {
         connection_cut(connection, "requests wait for memory (buffers_bytes_max), and this client "
                                    "sends or reads too slowly");
-        freed += weight_of(connection);
+        freed += buffers_weight_of(connection);
     }
 }
 
-void buffers_check(struct loop *loop)
+void patrol_check(struct loop *loop)
 {
     uint64_t now = clock_now_ms();
     size_t n = 0;
@@ -417,7 +383,7 @@ void buffers_check(struct loop *loop)
     if (now < loop->buffers.check_ms) {
         return;
     }
-    connections_look(loop, now);
+    patrol_look(loop, now);
     largest_cut(loop);
     for (struct connection *connection = loop->connections, *next; connection != NULL;
          connection = next) {
@@ -433,72 +399,4 @@ void buffers_check(struct loop *loop)
     }
     slow_cut(loop, now);
     loop->buffers.check_ms = now + (n < MANY_CONNECTIONS ? CHECK_MS : CHECK_MANY_MS);
-}
-
-/* ---- Admitting ---- */
-
-void buffers_recount(struct loop *loop)
-{
-    const uint64_t now = clock_now_ms();
-
-    if (loop->buffers.answer_bytes > 0 && now - loop->buffers.looked_ms >= LOOK_AGAIN_MS) {
-        connections_look(loop, now);
-    }
-}
-
-bool buffers_are_crowded(const struct http_server *server)
-{
-    return server->rooms.standing > held_bytes_max(server) / 4 * 3;
-}
-
-/* Makes sure that the loop has counted so many bytes for new answers. */
-static bool spare_fill(struct loop *loop, size_t bytes, bool forces)
-{
-    const size_t more = bytes > STEP_BYTES ? bytes : STEP_BYTES;
-
-    if (bytes <= loop->buffers.spare_bytes) {
-        return true;
-    }
-    if (forces) {
-        room_force(loop->server, more);
-    } else if (!room_take(loop->server, more)) {
-        return false;
-    }
-    loop->buffers.answer_bytes += more;
-    loop->buffers.small_bytes += room_small_bytes(loop->server, more);
-    loop->buffers.spare_bytes += more;
-    return true;
-}
-
-void buffers_count(struct loop *loop, size_t bytes)
-{
-    spare_fill(loop, bytes, true);
-    loop->buffers.spare_bytes -= bytes;
-    loop->buffers.made_bytes += bytes;
-}
-
-bool buffers_admit(struct loop *loop, size_t bytes)
-{
-    if (!spare_fill(loop, bytes, false)) {
-        buffers_recount(loop); /* Most of the earlier answers may have left since the last check */
-        if (!spare_fill(loop, bytes, false)) {
-            loop->server->buffers.refused_ms = clock_now_ms();
-            return false;
-        }
-    }
-    buffers_count(loop, bytes);
-    return true;
-}
-
-/* They take half of the room that is left, and always get a little. */
-bool buffers_stream_admit(struct loop *loop)
-{
-    const struct budget *budget = loop->server->budget;
-
-    if (loop->buffers.made_bytes < BUFFERS_LARGE_BYTES ||
-        budget_used(budget) + loop->buffers.made_bytes < budget_max(budget)) {
-        return true;
-    }
-    loop->buffers.check_ms = 0; /* At the end of this turn, when the kernel has taken its part */
-    return false;
 }

@@ -1,14 +1,15 @@
 /* See handshake.h. Nothing is read before the handshake's turn has come, so that waiting costs no memory. */
-#include "http/handshake.h"
+#include "server/handshake.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "front/tls_socket.h"
 #include "http/h2o/linger.h"
 #include "http/h2o/malformed.h"
-#include "http/h2o/tls_socket.h"
 #include "security/throttle.h"
 #include "security/tls/tls.h"
+#include "server/thread.h"
 
 #include <errno.h>
 #include <sys/socket.h>

@@ -1,7 +1,7 @@
 /* Requests that wait until a topic of the naming service is touched: see naming/registry.h. They have the
- * limits and the ends of all waiters (watching.h). Runs on the loop's thread. */
-#ifndef TIERKV_FRONT_TOPICS_H
-#define TIERKV_FRONT_TOPICS_H
+ * limits and the ends of all waiters (waiter.h). Runs on the loop's thread. */
+#ifndef TIERKV_HTTP_TOPICS_H
+#define TIERKV_HTTP_TOPICS_H
 
 #include "front/loop.h"
 #include "grants/grants.h"
@@ -31,20 +31,11 @@ struct topic_wait {
 /* Copies `wait`. If too many wait, or no leader is known, it answers the request. */
 void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait);
 
-/* ---- For watching.c ---- */
+/* ---- Called by the loop ---- */
 
-/* Begins as zeros. Only topics.c writes it. */
-struct topics {
-    struct naming_listener listener;
-    h2o_socket_t *socket; /* NULL: closed */
-    size_t n_waiters;
-    h2o_linklist_t waiters[NAMING_GROUPS];
-    h2o_linklist_t due; /* Their group has a new stamp */
-};
-
-/* 0, or -1: no descriptors. */
+/* 0, or -1: no memory or descriptors. */
 int topics_open(struct loop *loop);
-/* In each round. It leaves some waiters for the next one if there are many. */
+/* In each round, before watching_turn(). It leaves some waiters for the next one if there are many. */
 void topics_turn(struct loop *loop);
 bool topics_are_due(const struct loop *loop);
 void topics_close(struct loop *loop);

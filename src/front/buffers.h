@@ -1,17 +1,7 @@
-/* Counts what connections hold in the memory budget (base/budget.h): open requests, and answers that leave.
- *
- * libh2o does not tell when it frees memory, and waits forever for an HTTP/2 peer that does not accept its answers.
- * So each loop measures its connections many times a second. A large answer is counted before it is made, and the
- * next check replaces that by what is left of it. The loop closes:
- *
- * - a connection that has data to move, but moved almost none during the idle timeout;
- * - slow clients, once requests have waited for memory for a second;
- * - the connections that hold the most, if all of them together exceed the budget.
- *
- * Everything runs on the loop's thread.
- */
-#ifndef TIERKV_HTTP_BUFFERS_H
-#define TIERKV_HTTP_BUFFERS_H
+/* Counts answers and messages in the memory budget (base/budget.h) before they are made. The next measurement of the
+ * loop's connections replaces that count by what is left of them. Runs on the loop's thread. */
+#ifndef TIERKV_FRONT_BUFFERS_H
+#define TIERKV_FRONT_BUFFERS_H
 
 #include "front/loop.h"
 
@@ -28,8 +18,10 @@ bool buffers_are_crowded(const struct http_server *server);
 /* Counts a connection that the loop closes because of its peer, and sometimes logs one. */
 void buffers_tell_cut(struct connection *connection, const char *reason);
 
-/* Called in each round of the loop. */
-void buffers_check(struct loop *loop);
+/* All that would come free with the connection, unless others share its blobs. */
+size_t buffers_weight_of(const struct connection *connection);
+/* The most that all connections may hold. */
+size_t buffers_held_bytes_max(const struct http_server *server);
 /* Returns the room of answers that have left, earlier than the next check would. */
 void buffers_recount(struct loop *loop);
 

@@ -1,13 +1,20 @@
 /* See topics.h. */
-#include "front/topics.h"
+#include "http/topics.h"
 
 #include "base/clock.h"
-#include "front/watching_private.h"
+#include "http/waiter.h"
 
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #define TURN_MS_MAX 5
+
+struct topics {
+    struct naming_listener listener;
+    h2o_socket_t *socket; /* NULL: closed */
+    h2o_linklist_t waiters[NAMING_GROUPS];
+    h2o_linklist_t due; /* Their group has a new stamp */
+};
 
 struct topic_waiter {
     struct waiter waiter; /* First */
@@ -21,7 +28,7 @@ static void waiter_unlink(struct waiter *waiter)
     h2o_linklist_t *link = &((struct topic_waiter *)waiter)->link;
     if (h2o_linklist_is_linked(link)) {
         h2o_linklist_unlink(link);
-        waiter->loop->watching->topics.n_waiters--;
+        waiter->loop->n_keyless_waiters--;
     }
 }
 
@@ -82,7 +89,7 @@ void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait
 {
     static const struct waiter_type type = {
         .end = waiter_ended, .look = rights_look, .disposed = waiter_unlink};
-    struct topics *topics = &loop->watching->topics;
+    struct topics *topics = loop->topics;
 
     if (!waiting_has_leader(loop)) {
         wait->ended(wait->context, req, loop, TOPIC_NO_LEADER);
@@ -95,14 +102,14 @@ void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait
     own->wait = *wait;
     waiter_begin_without_keys(&own->waiter, &type, wait->until_ms);
     h2o_linklist_insert(&topics->due, &own->link); /* The topic may have a new stamp already */
-    topics->n_waiters++;
+    loop->n_keyless_waiters++;
 }
 
 /* ---- The loop ---- */
 
 static void on_stamped(h2o_socket_t *socket, const char *error)
 {
-    struct topics *topics = &((struct loop *)socket->data)->watching->topics;
+    struct topics *topics = ((struct loop *)socket->data)->topics;
     eventfd_t count;
     (void)error;
     eventfd_read(topics->listener.fd, &count);
@@ -114,12 +121,12 @@ static void on_stamped(h2o_socket_t *socket, const char *error)
 
 bool topics_are_due(const struct loop *loop)
 {
-    return !h2o_linklist_is_empty(&loop->watching->topics.due);
+    return !h2o_linklist_is_empty(&loop->topics->due);
 }
 
 void topics_turn(struct loop *loop)
 {
-    struct topics *topics = &loop->watching->topics;
+    struct topics *topics = loop->topics;
     const uint64_t until_ms = topics_are_due(loop) ? clock_now_ms() + TURN_MS_MAX : 0;
     while (topics_are_due(loop) && clock_now_ms() < until_ms) {
         struct topic_waiter *own =
@@ -134,7 +141,10 @@ void topics_turn(struct loop *loop)
 
 int topics_open(struct loop *loop)
 {
-    struct topics *topics = &loop->watching->topics;
+    struct topics *topics = loop->topics = calloc(1, sizeof(*topics));
+    if (topics == NULL) {
+        return -1;
+    }
     h2o_linklist_init_anchor(&topics->due);
     for (size_t i = 0; i < NAMING_GROUPS; i++) {
         h2o_linklist_init_anchor(&topics->waiters[i]);
@@ -158,10 +168,11 @@ int topics_open(struct loop *loop)
 
 void topics_close(struct loop *loop)
 {
-    struct topics *topics = &loop->watching->topics;
-    if (topics->socket != NULL) {
+    struct topics *topics = loop->topics;
+    if (topics != NULL && topics->socket != NULL) {
         naming_listener_remove(loop->server->options.naming, &topics->listener);
         h2o_socket_close(topics->socket);
-        topics->socket = NULL;
     }
+    free(topics);
+    loop->topics = NULL;
 }

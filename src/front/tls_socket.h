@@ -7,8 +7,8 @@
  * So the program's h2o_socket_read_start(), h2o_socket_write() and h2o_socket_close() come here (guard.h). A
  * TLS socket decrypts all that it reads at once, and encrypts only as fast as the kernel takes it.
  * Everything runs on the loop's thread. */
-#ifndef TIERKV_HTTP_H2O_TLS_SOCKET_H
-#define TIERKV_HTTP_H2O_TLS_SOCKET_H
+#ifndef TIERKV_FRONT_TLS_SOCKET_H
+#define TIERKV_FRONT_TLS_SOCKET_H
 
 #include "front/loop.h"
 
@@ -44,8 +44,10 @@ static inline struct tls_socket *tls_socket_of(const h2o_socket_t *socket)
     return connection != NULL ? connection->tls : NULL;
 }
 
-/* libh2o's callback for a readable socket. It decrypts, and calls the connection's reader: see intake.h. */
-void tls_socket_reader(h2o_socket_t *socket, const char *error);
+/* Why no more input comes; NULL: more may come. */
+const char *tls_socket_input_error(const struct tls_socket *tls);
+/* Reads at most so many bytes, and decrypts them into the socket's input. */
+void tls_socket_read(struct tls_socket *tls, size_t bytes_max);
 /* As h2o_socket_write(): the bytes must live until the callback. If the write is already over, returns a
  * callback that libh2o must be made to call, by a write of nothing. Else returns NULL. */
 h2o_socket_cb tls_socket_write(struct tls_socket *tls, const h2o_iovec_t *pieces, size_t n_pieces,
