@@ -16,7 +16,6 @@
 #include "api/ops/status.h"
 #include "api/ops/tiers.h"
 #include "http/api.h"
-#include "http/gate.h"
 #include "http/preferences.h"
 #include "http/respond.h"
 #include "kv/lease_rule.h"

@@ -1,4 +1,4 @@
-/* Who has sent a request, and whether they may do what it asks. gate.h has found the caller before an
+/* Who has sent a request, and whether they may do what it asks. authenticate.h has found the caller before an
  * endpoint runs, and has checked the right of the route. The endpoint checks the keys that it touches,
  * before it looks whether they exist. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_CALLER_H

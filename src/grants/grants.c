@@ -21,11 +21,6 @@ const char *right_name(unsigned rights)
     return names[__builtin_ctz(rights | RIGHT_SELF)];
 }
 
-int grants_compare(const void *a, size_t a_len, const void *b, size_t b_len)
-{
-    return key_compare(a, a_len, b, b_len);
-}
-
 size_t grants_prefix_end(const void *prefix, size_t n, unsigned char *ret_end)
 {
     while (n > 0 && ((const unsigned char *)prefix)[n - 1] == 0xff) {

@@ -130,8 +130,6 @@ uint64_t grants_token_id(const struct grants_token *token);
 bool grants_is_admin(const struct grants *grants, const struct grants_user *user);
 /* 1 to GRANTS_NAME_BYTES_MAX bytes of UTF-8 without control characters. */
 bool grants_name_valid(const char *name, size_t n);
-/* The order of keys. */
-int grants_compare(const void *a, size_t a_len, const void *b, size_t b_len);
 /* Writes the end of the keys with this prefix, which is not longer. Returns its length; 0: there is no
  * end. */
 size_t grants_prefix_end(const void *prefix, size_t n, unsigned char *ret_end);

@@ -2,7 +2,7 @@
 #include "http/entry.h"
 
 #include "base/metrics.h"
-#include "http/gate.h"
+#include "http/authenticate.h"
 #include "http/h2o/early_redirect.h"
 #include "http/h2o/framing.h"
 #include "http/h2o/library_errors.h"
@@ -111,7 +111,7 @@ static void parser_go_on(void *own, h2o_req_t *req, struct loop *loop, struct ro
     const size_t bytes = room->bytes;
     room_force(loop->server, bytes);
     room_leave(room);
-    gate_pass(req, loop);
+    authenticate_request(req, loop);
     room_give(loop->server, bytes);
 }
 
@@ -130,7 +130,7 @@ static void large_pass(h2o_req_t *req, struct loop *loop)
     } else if (early_redirect_is_due(req)) {
         respond_redirect(req, loop);
     } else if (path_begins(req, H2O_STRLIT("/key/")) || path_begins(req, H2O_STRLIT("/v1/kv/"))) {
-        gate_pass(req, loop);
+        authenticate_request(req, loop);
     } else {
         const bool makes_tree = !path_begins(req, H2O_STRLIT("/key"));
         room_await(req, loop, body.len + (makes_tree ? json_tree_bytes(body.base, body.len) : 0),
@@ -174,7 +174,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
         to_origin_form(req);
     }
     if (req->entity.len < PARSED_FREE_BYTES) {
-        gate_pass(req, loop);
+        authenticate_request(req, loop);
     } else {
         large_pass(req, loop);
     }

@@ -1,4 +1,4 @@
-/* Where libh2o hands over each request: the checks of its form and origin, before gate.h finds its caller.
+/* Where libh2o hands over each request: the checks of its form and origin, before authenticate.h finds its caller.
  * Runs on the loop's thread. */
 #ifndef TIERKV_HTTP_ENTRY_H
 #define TIERKV_HTTP_ENTRY_H

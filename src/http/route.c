@@ -1,6 +1,8 @@
 /* See route.h. */
 #include "http/route.h"
 
+#include "security/audit.h"
+
 #include <string.h>
 
 /* With regard to upper and lower case, which h2o_contains_token() would ignore. */
@@ -35,4 +37,29 @@ const struct route *route_find(const struct route_table *table, h2o_iovec_t meth
         }
     }
     return NULL;
+}
+
+enum verdict route_check(struct loop *loop, const struct caller *caller, const struct route *row,
+                         h2o_iovec_t method, h2o_iovec_t what)
+{
+    if (row->rights == RIGHTS_PUBLIC) {
+        return VERDICT_ALLOWED;
+    }
+    const enum verdict verdict = caller_check(
+        loop, caller, row->rights, (struct scope){.shape = SCOPE_SOME, .space = row->space});
+    if (verdict == VERDICT_ALLOWED && (row->rights & ~(RIGHT_ADMIN | RIGHT_JOIN)) == 0) {
+        audit_request(loop->server->options.audit, &caller->identity, &caller->source, method.base,
+                      method.len, what.base, what.len);
+    }
+    return verdict;
+}
+
+bool route_is_shut(struct loop *loop, const struct route *row)
+{
+    if (row->rights == RIGHTS_PUBLIC || row->rights == RIGHT_MONITOR ||
+        !loop_grants(loop)->enabled) {
+        return false;
+    }
+    loop_view_renew(loop);
+    return loop->view.is_removed;
 }

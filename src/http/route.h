@@ -5,6 +5,10 @@
 
 #include "http/caller.h"
 
+#define RIGHTS_PUBLIC 0 /* Anybody may ask, and credentials are not looked at */
+/* Of a body or a message to such a route. The longest name and password fit, however they are escaped */
+#define PUBLIC_BODY_BYTES_MAX 8192
+
 struct route {
     const char *path;
     size_t path_length;
@@ -46,6 +50,13 @@ bool route_method_is_in(h2o_iovec_t method, const char *methods);
 /* NULL: there is none. */
 const struct route *route_find(const struct route_table *table, h2o_iovec_t method,
                                const char *path, size_t length);
+
+/* Checks the right of a row, as caller_check() does. Requests that need RIGHT_ADMIN or RIGHT_JOIN go to the
+ * audit trail as `what`. For gRPC, too. */
+enum verdict route_check(struct loop *loop, const struct caller *caller, const struct route *row,
+                         h2o_iovec_t method, h2o_iovec_t what);
+/* A node that was removed never learns of rights that end. So it only lets itself be monitored. */
+bool route_is_shut(struct loop *loop, const struct route *row);
 
 /* For a row that route_find() has given for this method. False: the answer is 405. */
 static inline bool route_takes(const struct route *route, h2o_iovec_t method)

@@ -12,7 +12,7 @@ enum naming_index {
     NAMING_NODES,             /* Node */
     NAMING_SERVICES,          /* Node, id */
     NAMING_CHECKS,            /* Node, id */
-    NAMING_BONDS,             /* Node, id of the check, session */
+    NAMING_SESSION_CHECKS,    /* Node, id of the check, session */
     NAMING_NODES_BY_UUID,     /* Id, node */
     NAMING_SERVICES_BY_NAME,  /* Name, node, id */
     NAMING_CHECKS_BY_SERVICE, /* Node, id of the service, id */
@@ -44,7 +44,7 @@ const struct naming_item *naming_find(const struct naming_catalog *catalog, enum
 /* The item with the same identity, or NULL. */
 const struct naming_item *naming_find_same(const struct naming_catalog *catalog,
                                            const struct naming_item *item);
-/* The check with this timer, or a bond of this session, or NULL. */
+/* The check with this timer, or a session check of this session, or NULL. */
 const struct naming_item *naming_find_lease(const struct naming_catalog *catalog, uint64_t lease);
 
 #endif

@@ -20,8 +20,8 @@ bool naming_change_shows(const struct naming_change *change)
     if (before != NULL && after != NULL) {
         return !naming_item_equal(before, after);
     }
-    return (before != NULL && before->kind != NAMING_BOND) ||
-           (after != NULL && after->kind != NAMING_BOND);
+    return (before != NULL && before->kind != NAMING_SESSION_CHECK) ||
+           (after != NULL && after->kind != NAMING_SESSION_CHECK);
 }
 
 /* ---- Single items ---- */
@@ -88,9 +88,9 @@ static void all_remove(struct catalog_txn *txn, enum naming_index index, const c
 
 static void session_unbind(struct catalog_txn *txn, uint64_t session)
 {
-    const struct naming_item *bond;
-    while (!txn->failed && (bond = naming_find_lease(&txn->catalog, session)) != NULL) {
-        change_make(txn, bond, NULL);
+    const struct naming_item *session_check;
+    while (!txn->failed && (session_check = naming_find_lease(&txn->catalog, session)) != NULL) {
+        change_make(txn, session_check, NULL);
     }
 }
 
@@ -104,15 +104,15 @@ static void item_remove(struct catalog_txn *txn, const struct naming_item *item)
     case NAMING_NODE:
         all_remove(txn, NAMING_SERVICES, item->node, NULL);
         all_remove(txn, NAMING_CHECKS, item->node, NULL);
-        all_remove(txn, NAMING_BONDS, item->node, NULL);
+        all_remove(txn, NAMING_SESSION_CHECKS, item->node, NULL);
         break;
     case NAMING_SERVICE:
         all_remove(txn, NAMING_CHECKS_BY_SERVICE, item->node, item->id);
         break;
     case NAMING_CHECK:
-        all_remove(txn, NAMING_BONDS, item->node, item->id);
+        all_remove(txn, NAMING_SESSION_CHECKS, item->node, item->id);
         break;
-    case NAMING_BOND:
+    case NAMING_SESSION_CHECK:
         session_unbind(txn, item->lease);
     }
 }
@@ -147,7 +147,7 @@ static void check_set(struct catalog_txn *txn, const struct naming_item *before,
     }
     item_set(txn, before, *check, timer);
     if (is_critical) {
-        all_remove(txn, NAMING_BONDS, check->node, check->id);
+        all_remove(txn, NAMING_SESSION_CHECKS, check->node, check->id);
     }
 }
 
@@ -195,32 +195,35 @@ static bool session_has_ended(const struct catalog_txn *txn, uint64_t session)
     return false;
 }
 
-static enum naming_refusal bond_register(struct catalog_txn *txn, const struct naming_item *bond)
+static enum naming_refusal session_check_register(struct catalog_txn *txn,
+                                                  const struct naming_item *session_check)
 {
-    const struct naming_item *node = txn_find(txn, NAMING_NODES, bond->node, NULL);
-    const bool is_member = naming_find(txn->members, NAMING_NODES, bond->node, NULL) != NULL;
+    const struct naming_item *node = txn_find(txn, NAMING_NODES, session_check->node, NULL);
+    const bool is_member =
+        naming_find(txn->members, NAMING_NODES, session_check->node, NULL) != NULL;
     if (node == NULL && !is_member) {
         return NAMING_NO_NODE;
     }
-    const struct naming_item *check = txn_find(txn, NAMING_CHECKS, bond->node, bond->id);
+    const struct naming_item *check =
+        txn_find(txn, NAMING_CHECKS, session_check->node, session_check->id);
     if (check == NULL && is_member) {
-        check = txn_find(txn, NAMING_CHECKS, bond->address, bond->id);
+        check = txn_find(txn, NAMING_CHECKS, session_check->address, session_check->id);
     }
-    if (check == NULL && *bond->id != '\0') {
+    if (check == NULL && *session_check->id != '\0') {
         /* Sessions name this check by default. In Consul every agent has it. */
         const bool is_agent = is_member || (node->flags & NAMING_OF_AGENT) != 0;
-        return is_agent && strcmp(bond->id, NAMING_MEMBER_CHECK) == 0 ? NAMING_ACCEPTED
-                                                                      : NAMING_NO_CHECK;
+        return is_agent && strcmp(session_check->id, NAMING_MEMBER_CHECK) == 0 ? NAMING_ACCEPTED
+                                                                               : NAMING_NO_CHECK;
     }
     if (check != NULL && check->status == NAMING_CRITICAL) {
         return NAMING_IS_CRITICAL;
     }
     if (check != NULL || !is_member) {
-        const struct naming_item kept = {.kind = NAMING_BOND,
+        const struct naming_item kept = {.kind = NAMING_SESSION_CHECK,
                                          .node = check != NULL ? check->node : node->node,
                                          .id = check != NULL ? check->id : "",
-                                         .lease = bond->lease};
-        item_set(txn, naming_find_same(&txn->catalog, &kept), kept, bond->lease);
+                                         .lease = session_check->lease};
+        item_set(txn, naming_find_same(&txn->catalog, &kept), kept, session_check->lease);
     }
     return NAMING_ACCEPTED;
 }
@@ -243,8 +246,9 @@ static enum naming_refusal item_register(struct catalog_txn *txn, const struct n
 {
     const uint64_t bytes_before = txn->catalog.bytes;
     enum naming_refusal refusal = NAMING_ACCEPTED;
-    if (item->kind == NAMING_BOND) {
-        refusal = session_has_ended(txn, item->lease) ? NAMING_INVALID : bond_register(txn, item);
+    if (item->kind == NAMING_SESSION_CHECK) {
+        refusal = session_has_ended(txn, item->lease) ? NAMING_INVALID
+                                                      : session_check_register(txn, item);
     } else if (item->kind == NAMING_NODE) {
         node_register(txn, before, item);
     } else if (txn_find(txn, NAMING_NODES, item->node, NULL) == NULL) {
@@ -266,8 +270,8 @@ static bool is_listed(void *context, const char *service)
 enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb verb,
                                      const struct naming_item *item)
 {
-    if (txn->failed ||
-        (item->kind == NAMING_BOND && (item->lease == 0 || naming_is_timer(item->lease)))) {
+    if (txn->failed || (item->kind == NAMING_SESSION_CHECK &&
+                        (item->lease == 0 || naming_is_timer(item->lease)))) {
         return NAMING_INVALID;
     }
     const struct naming_item *before = naming_find_same(&txn->catalog, item);
@@ -314,7 +318,7 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
 void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease)
 {
     const struct naming_item *item = naming_find_lease(&txn->catalog, lease);
-    if (item == NULL || item->kind == NAMING_BOND) {
+    if (item == NULL || item->kind == NAMING_SESSION_CHECK) {
         session_unbind(txn, lease);
     } else if (item->status != NAMING_CRITICAL) {
         status_set(txn, item, NAMING_CRITICAL, "TTL expired");
@@ -335,7 +339,7 @@ void catalog_txn_end(struct catalog_txn *txn)
         if (node != NULL && (node->flags & NAMING_OF_AGENT) != 0 &&
             txn_find(txn, NAMING_SERVICES, name, NULL) == NULL &&
             txn_find(txn, NAMING_CHECKS, name, NULL) == NULL &&
-            txn_find(txn, NAMING_BONDS, name, NULL) == NULL) {
+            txn_find(txn, NAMING_SESSION_CHECKS, name, NULL) == NULL) {
             item_remove(txn, node);
         }
     }

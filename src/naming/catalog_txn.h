@@ -1,7 +1,7 @@
 /* The rules of the naming service: what registrations, heartbeats and timers do to a catalog.
  *
  * The steps of one command change a transaction. If one is refused, the caller drops the transaction; otherwise it
- * stores the changes. Every service and check has its node, every check its service, and every bond
+ * stores the changes. Every service and check has its node, every check its service, and every session check
  * its check, which is not critical.
  *
  * A check has at most one timer:
@@ -48,7 +48,7 @@ enum naming_refusal {
     NAMING_BEYOND_LIMIT,
 };
 
-/* `before` is NULL for a new item, and `after` for one that goes. If a bond goes, its session ends. */
+/* `before` is NULL for a new item, and `after` for one that goes. If a session check goes, its session ends. */
 struct naming_change {
     const struct naming_item *before, *after;
 };
@@ -68,7 +68,7 @@ struct catalog_txn {
     bool is_too_large;
 };
 
-/* The item is from naming_item_decode(). If a bond's node lacks the check, the node that the bond's
+/* The item is from naming_item_decode(). If a session check's node lacks the check, the node that the session check's
  * `address` names may have it. */
 enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb verb,
                                      const struct naming_item *item);

@@ -126,10 +126,11 @@ static bool members_get(const unsigned char *at, const unsigned char *end, struc
 bool naming_item_decode(const void *bytes, size_t n, struct naming_item *ret_item)
 {
     struct naming_item item;
-    if (!members_get(bytes, (const unsigned char *)bytes + n, &item) || item.kind > NAMING_BOND ||
-        item.status > NAMING_CRITICAL || item.meta.n % 2 != 0 || item.ttl_ms > NAMING_TIME_MS_MAX ||
-        item.deregister_ms > NAMING_TIME_MS_MAX || *item.node == '\0' ||
-        strlen(item.node) > NAMING_NODE_BYTES_MAX || strlen(item.id) > NAMING_ID_BYTES_MAX ||
+    if (!members_get(bytes, (const unsigned char *)bytes + n, &item) ||
+        item.kind > NAMING_SESSION_CHECK || item.status > NAMING_CRITICAL || item.meta.n % 2 != 0 ||
+        item.ttl_ms > NAMING_TIME_MS_MAX || item.deregister_ms > NAMING_TIME_MS_MAX ||
+        *item.node == '\0' || strlen(item.node) > NAMING_NODE_BYTES_MAX ||
+        strlen(item.id) > NAMING_ID_BYTES_MAX ||
         (*item.id == '\0' && (item.kind == NAMING_SERVICE || item.kind == NAMING_CHECK))) {
         return false;
     }

@@ -16,8 +16,8 @@
 #define NAMING_ITEM_BYTES_MAX 65536
 #define NAMING_TIME_MS_MAX    (UINT64_C(1) << 42)
 
-/* A bond ends a session when its check turns critical, or when its check or its node goes. */
-enum naming_kind { NAMING_NODE, NAMING_SERVICE, NAMING_CHECK, NAMING_BOND };
+/* A session check ends a session when its check turns critical, or when its check or its node goes. */
+enum naming_kind { NAMING_NODE, NAMING_SERVICE, NAMING_CHECK, NAMING_SESSION_CHECK };
 enum naming_status { NAMING_PASSING, NAMING_WARNING, NAMING_CRITICAL };
 
 enum naming_flag {
@@ -36,7 +36,8 @@ struct naming_texts {
 struct naming_item {
     uint64_t kind; /* enum naming_kind */
     const char *node;
-    const char *id; /* Unique on its node. A node has its UUID here, a bond its check, if any */
+    const char
+        *id; /* Unique on its node. A node has its UUID here, a session check its check, if any */
     const char *name;
     const char *address;
     const char *details; /* A JSON object that only clients read, or empty */
@@ -52,7 +53,7 @@ struct naming_item {
     uint64_t ttl_ms;        /* Without a heartbeat for this time it turns critical; 0: never */
     uint64_t deregister_ms; /* If it is critical for this time, its service goes; 0: never */
 
-    uint64_t lease;             /* The timer of a check, or 0. The session of a bond */
+    uint64_t lease;             /* The timer of a check, or 0. The session of a session check */
     uint64_t created, modified; /* Revisions */
 };
 

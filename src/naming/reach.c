@@ -4,7 +4,7 @@
 bool naming_reach_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
                           naming_reach_visit visit, void *context)
 {
-    if (item == NULL || item->kind == NAMING_BOND) {
+    if (item == NULL || item->kind == NAMING_SESSION_CHECK) {
         return true;
     }
     if (item->kind == NAMING_SERVICE) {

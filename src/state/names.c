@@ -31,7 +31,7 @@ static int row_set(struct store *store, const struct naming_item *item, bool exi
     if (item->kind != NAMING_NODE) {
         end = lower_put(end, item->id);
     }
-    if (item->kind == NAMING_BOND) {
+    if (item->kind == NAMING_SESSION_CHECK) {
         command_id_encode(item->lease, end);
         end += COMMAND_ID_BYTES;
     }
@@ -210,8 +210,9 @@ static int step_apply(struct names *names, struct catalog_txn *txn, const struct
     if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
         naming_item_decode(op->value, op->value_len, &item)) {
         bool lasts = true;
-        const int error =
-            item.kind == NAMING_BOND ? store_lease_exists(names->store, item.lease, &lasts) : 0;
+        const int error = item.kind == NAMING_SESSION_CHECK
+                              ? store_lease_exists(names->store, item.lease, &lasts)
+                              : 0;
         if (error != 0 || !lasts) {
             result->status = STATE_NO_LEASE;
             return error;

@@ -2,7 +2,7 @@
  * they change, keeps the timers of checks as leases, and ends the sessions of checks that fail.
  *
  * The catalog is in memory, and each item is a row in TIERS_SPACE_SYSTEM. Its key is "N", the kind, the
- * node, a NUL, and the id, in small letters; a bond adds its session. The members of the cluster are
+ * node, a NUL, and the id, in small letters; a session check adds its session. The members of the cluster are
  * shown as nodes, too, but have no rows here.
  *
  * Functions return 0 or a TIERS_ code, which is fatal. Raft loop. */

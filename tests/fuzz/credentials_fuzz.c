@@ -3,7 +3,7 @@
  * administrator. */
 #include "front/credentials.h"
 #include "grants/change.h"
-#include "http/gate.h"
+#include "http/authenticate.h"
 #include "security/grant_json.h"
 #include "security/token.h"
 

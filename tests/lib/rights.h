@@ -66,7 +66,7 @@ struct rights_probe {
 struct route_table;
 
 struct rights_api {
-    const struct route_table *table; /* The product's: http/gate.h */
+    const struct route_table *table; /* The product's: http/route.h */
     const char *address;             /* Where probes go */
     const char *token_field;         /* The token follows it. NULL: "Authorization: Bearer " */
     /* Statuses with enough, with no identity, with a wrong one, and with too little */

@@ -2,7 +2,7 @@
 #include "lib/rights.h"
 
 #include "base/clock.h"
-#include "http/gate.h"
+#include "http/authenticate.h"
 #include "lib/test.h"
 
 #include <jansson.h>

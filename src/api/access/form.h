@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_ACCESS_FORM_H
 #define TIERKV_API_ACCESS_FORM_H
 
-#include "http/gate.h"
+#include "http/authenticate.h"
 #include "http/respond.h"
 
 #define FORM_PARTS_MAX 3

@@ -9,7 +9,6 @@
 #include "api/consul/session.h"
 #include "api/consul/status.h"
 #include "api/consul/txn.h"
-#include "http/gate.h"
 #include "kv/lease_rule.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
-/* The right that each path and each method of this API needs: see http/gate.h. permit.h checks the keys. */
+/* The right that each path and each method of this API needs: see http/route.h. The core checks the keys. */
 #ifndef TIERKV_API_ETCD_RIGHTS_H
 #define TIERKV_API_ETCD_RIGHTS_H
 
-#include "http/gate.h"
+#include "http/authenticate.h"
 
 /* Any identity has one of these, and so has the user anonymous with any grant on keys. */
 #define RIGHTS_ANY (RIGHT_SELF | RIGHT_MONITOR | RIGHTS_ON_KEYS)

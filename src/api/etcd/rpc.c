@@ -50,14 +50,14 @@ static void admit(struct grpc_call *call)
         grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method");
         return;
     }
-    if (gate_is_shut(call->loop, row)) {
+    if (route_is_shut(call->loop, row)) {
         rpc_fail(call, ETCD_NO_LEADER);
         return;
     }
     if (row->rights == RIGHTS_PUBLIC && call->message_bytes_max > PUBLIC_BODY_BYTES_MAX) {
         call->message_bytes_max = PUBLIC_BODY_BYTES_MAX;
     }
-    const enum verdict verdict = gate_check(call->loop, &call->caller, row, post, path);
+    const enum verdict verdict = route_check(call->loop, &call->caller, row, post, path);
     if (verdict != VERDICT_ALLOWED) {
         rpc_fail(call, etcd_call_error_of_verdict(call->loop, &call->caller, verdict));
     }

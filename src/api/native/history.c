@@ -9,8 +9,8 @@
  * Failure: 501 if this node keeps no history, 503 if it cannot be read. */
 #include "api/native/history.h"
 
+#include "api/native/access_check.h"
 #include "api/native/keys.h"
-#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "base/utf8.h"
 #include "http/json_stream.h"
@@ -288,7 +288,7 @@ static void history_replied(struct request *request, const struct replica_operat
         respond_replica_error(request, operation->status, false);
         return;
     }
-    if (!permit_key(request, RIGHT_READ)) {
+    if (!access_check_key(request, RIGHT_READ)) {
         return;
     }
     versions = &operation->history->versions;

@@ -1,9 +1,9 @@
 /* See key_wait.h: translates to kv_wait() and back. Runs on the loop's thread. */
 #include "api/native/key_wait.h"
 
+#include "api/native/access_check.h"
 #include "api/native/call.h"
 #include "api/native/keys.h"
-#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "base/clock.h"
 #include "http/parameters.h"
@@ -112,7 +112,7 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
     struct kv_call *call = &run->runner.call;
     wait.query.raw = wait.query.raw || preferences_choose(req, "application/octet-stream");
     run->wait = wait;
-    call->login_end_ms = permit_login_end_ms(req, loop);
+    call->login_end_ms = access_check_login_end_ms(req, loop);
     kv_get(call, wait.key, 0);
     kv_wait(call,
             &(struct kv_wait){.after = wait.after, .until_ms = clock_now_ms() + wait.wait_ms});

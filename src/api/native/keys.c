@@ -1,11 +1,11 @@
 /* See keys.h. value_answer.c makes the answers to GET. */
 #include "api/native/keys.h"
 
+#include "api/native/access_check.h"
 #include "api/native/call.h"
 #include "api/native/change.h"
 #include "api/native/key_wait.h"
 #include "api/native/list.h"
-#include "api/native/permit.h"
 #include "api/native/txn.h"
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
@@ -62,7 +62,7 @@ static void consistent_replied(struct request *request, const struct replica_ope
     metrics_observe(METRIC_CONSISTENT_READ_LATENCY, request->loop->replies_us - request->began_us);
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, false);
-    } else if (permit_key(request, RIGHT_READ)) {
+    } else if (access_check_key(request, RIGHT_READ)) {
         request_read(request);
     }
 }

@@ -4,11 +4,11 @@
  * everything about the rest. It only says where to go on: the rights are those of who sends it. */
 #include "api/native/list.h"
 
+#include "api/native/access_check.h"
 #include "api/native/call.h"
 #include "api/native/change.h"
 #include "api/native/keys.h"
 #include "api/native/list_cursor.h"
-#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "base/utf8.h"
 #include "http/respond.h"
@@ -260,7 +260,7 @@ static void list_delete(h2o_req_t *req, struct loop *loop)
 
     if (!delete_query_parse(req, loop, &query) ||
         !caller_may(req, loop, RIGHT_WRITE,
-                    permit_scope_prefix(query.prefix.bytes, query.prefix.n, end)) ||
+                    access_check_scope_prefix(query.prefix.bytes, query.prefix.n, end)) ||
         conditions_are_refused(req, loop) || !change_read_origin(req, loop, &write.origin)) {
         return;
     }

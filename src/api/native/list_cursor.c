@@ -5,8 +5,7 @@
  */
 #include "api/native/list_cursor.h"
 
-#define H2O_USE_LIBUV 0
-#include <h2o.h>
+#include "common/base64.h"
 
 #include <endian.h>
 #include <string.h>
@@ -39,7 +38,7 @@ size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CU
     memcpy(bytes + n, cursor->delimiter, cursor->delimiter_len);
     n += cursor->delimiter_len;
     _Static_assert((sizeof(bytes) + 2) / 3 * 4 < LIST_CURSOR_TEXT_BYTES, "the text must fit");
-    return h2o_base64_encode(ret_text, bytes, n, 1);
+    return base64_encode_url(ret_text, bytes, n);
 }
 
 static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor *cursor)
@@ -69,14 +68,12 @@ static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor
 
 bool list_cursor_read(const struct parameter_text *text, struct list_cursor *ret_cursor)
 {
-    h2o_mem_pool_t pool;
+    unsigned char bytes[sizeof(struct head) + TIERS_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
     struct list_cursor cursor;
+    size_t n;
 
-    h2o_mem_init_pool(&pool);
-    h2o_iovec_t bytes = h2o_decode_base64url(&pool, text->bytes, text->n);
-    bool good =
-        bytes.base != NULL && cursor_read((const unsigned char *)bytes.base, bytes.len, &cursor);
-    h2o_mem_clear_pool(&pool);
+    const bool good = base64_decode_strict(text->bytes, text->n, bytes, sizeof(bytes), &n) &&
+                      cursor_read(bytes, n, &cursor);
     if (good) {
         *ret_cursor = cursor;
     }

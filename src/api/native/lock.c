@@ -9,11 +9,11 @@
  * has gone away. A client whose right has ended while it waited gives the lock back, and gets no token. */
 #include "api/native/lock.h"
 
+#include "api/native/access_check.h"
 #include "api/native/call.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
 #include "api/native/lock_wait.h"
-#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "common/base64.h"
 #include "common/duration.h"
@@ -264,7 +264,7 @@ static void confirmed(struct request *request, const struct replica_operation *o
 {
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, true);
-    } else if (permit_key(request, RIGHT_LOCK)) {
+    } else if (access_check_key(request, RIGHT_LOCK)) {
         ((struct taking *)request->own)->is_confirmed = true;
         request_read(request);
     }

@@ -15,7 +15,7 @@
  */
 #include "api/native/value_answer.h"
 
-#include "api/native/permit.h"
+#include "api/native/access_check.h"
 #include "base/metrics.h"
 #include "front/buffers.h"
 #include "http/json_stream.h"
@@ -115,7 +115,7 @@ static void read_again(struct request *request, int status, const struct tiers_r
 {
     struct loop *loop = request->loop;
 
-    if (permit_key(request, RIGHT_READ)) {
+    if (access_check_key(request, RIGHT_READ)) {
         const struct asked *asked = request->own;
         answer(request_take(request), loop, asked, status, record);
     } else if (status == 0) {

@@ -11,8 +11,8 @@
  * elsewhere after the last id. */
 #include "api/native/watch.h"
 
+#include "api/native/access_check.h"
 #include "api/native/call.h"
-#include "api/native/permit.h"
 #include "api/native/value_answer.h"
 #include "api/native/watch_state.h"
 #include "api/native/watch_stream.h"
@@ -224,7 +224,7 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->keys.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
     poll->after = after;
     poll->waiter.subscriber.text = SUBSCRIBER_SHARED_TEXT;
-    poll->waiter.subscriber.until_ms = permit_login_end_ms(req, loop);
+    poll->waiter.subscriber.until_ms = access_check_login_end_ms(req, loop);
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
         waiter_ready(&poll->waiter);

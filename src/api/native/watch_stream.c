@@ -6,7 +6,7 @@
  * Failure: the stream says why it ends, and the client may go on elsewhere after the last id. */
 #include "api/native/watch_stream.h"
 
-#include "api/native/permit.h"
+#include "api/native/access_check.h"
 #include "api/native/value_answer.h"
 #include "api/native/watch_state.h"
 #include "api/native/watch_text.h"
@@ -181,7 +181,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     struct waiter *waiter = &stream->waiter;
 
     waiter->subscriber.text = SUBSCRIBER_SHARED_TEXT;
-    waiter->subscriber.until_ms = permit_login_end_ms(waiter->req, waiter->loop);
+    waiter->subscriber.until_ms = access_check_login_end_ms(waiter->req, waiter->loop);
     if (!waiter_begin(waiter, &stream_type, keys, after, stream->wait_ms)) {
         return false;
     }

@@ -81,11 +81,11 @@ static void failing_again_does_not_put_off_the_end(void **state)
     assert_int_equal(txn.n_changes, n);
 }
 
-static void one_failed_check_ends_all_bonds_of_its_sessions(void **state)
+static void one_failed_check_ends_its_sessions_with_all_their_checks(void **state)
 {
-    STEP(ACCEPTED, SET, .kind = NAMING_BOND, .lease = 1);
-    STEP(ACCEPTED, SET, .kind = NAMING_BOND, .lease = 1, .id = "C");
-    STEP(ACCEPTED, SET, .kind = NAMING_BOND, .lease = 2);
+    STEP(ACCEPTED, SET, .kind = NAMING_SESSION_CHECK, .lease = 1);
+    STEP(ACCEPTED, SET, .kind = NAMING_SESSION_CHECK, .lease = 1, .id = "C");
+    STEP(ACCEPTED, SET, .kind = NAMING_SESSION_CHECK, .lease = 2);
     STEP(ACCEPTED, REPORT, CHECK, .status = NAMING_WARNING);
     assert_non_null(naming_find_lease(&txn.catalog, 1));
     STEP(ACCEPTED, REPORT, CHECK, .status = NAMING_CRITICAL);
@@ -131,7 +131,7 @@ int main(void)
         WITH_SERVICE(a_silent_service_turns_critical_and_then_leaves_nothing),
         WITH_SERVICE(a_timer_that_ends_after_a_heartbeat_does_nothing),
         WITH_SERVICE(failing_again_does_not_put_off_the_end),
-        WITH_SERVICE(one_failed_check_ends_all_bonds_of_its_sessions),
+        WITH_SERVICE(one_failed_check_ends_its_sessions_with_all_their_checks),
         WITH_SERVICE(a_service_has_a_limited_number_of_checks),
         WITH_SERVICE(a_full_catalog_still_takes_heartbeats),
         WITH_SERVICE(a_limit_refuses_changes_of_services_that_it_does_not_list),

@@ -77,12 +77,13 @@ static void leases_check(void)
                     naming_find(&catalog, NAMING_SERVICES, check->node, check->service) != NULL);
     }
     assert_int_equal(n_timers, 0);
-    naming_seek(&catalog, NAMING_BONDS, NULL, NULL, &cursor);
-    for (const struct naming_item *bond; (bond = naming_next(&cursor)) != NULL;) {
+    naming_seek(&catalog, NAMING_SESSION_CHECKS, NULL, NULL, &cursor);
+    for (const struct naming_item *session_check; (session_check = naming_next(&cursor)) != NULL;) {
         const struct naming_item *check =
-            naming_find(&catalog, NAMING_CHECKS, bond->node, bond->id);
+            naming_find(&catalog, NAMING_CHECKS, session_check->node, session_check->id);
         assert_true(check != NULL && check->status != NAMING_CRITICAL);
-        assert_int_equal(state_lease_find(states[0], bond->lease, lease_count, &n_timers), 0);
+        assert_int_equal(state_lease_find(states[0], session_check->lease, lease_count, &n_timers),
+                         0);
     }
 }
 

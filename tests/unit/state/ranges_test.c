@@ -265,8 +265,9 @@ static void the_sessions_that_end_with_a_node_share_one_limit(void **unused)
         session.expires_ms = COMMAND_LEASE_SESSION | COMMAND_LEASE_DELETES;
         assert_int_equal(apply_one(node, COMMAND_LEASE_SET, session).status, 0);
         fill(node, (char)('a' + id), HALF, id);
-        const struct naming_item bond = {.kind = NAMING_BOND, .node = "host", .lease = id};
-        assert_int_equal(step_apply(node, NAMING_SET, bond), 0);
+        const struct naming_item session_check = {
+            .kind = NAMING_SESSION_CHECK, .node = "host", .lease = id};
+        assert_int_equal(step_apply(node, NAMING_SET, session_check), 0);
     }
     assert_int_equal(step_apply(node, NAMING_REMOVE, host), 0);
     assert_int_equal(effects.n_changes, COMMAND_RANGE_KEYS_MAX);

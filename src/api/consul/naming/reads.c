@@ -4,7 +4,7 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/naming/form.h"
-#include "api/consul/naming/memo.h"
+#include "api/consul/naming/response_cache.h"
 #include "api/consul/poll.h"
 #include "front/buffers.h"
 #include "http/parameters.h"
@@ -23,7 +23,7 @@
 struct reading {
     struct poll poll; /* First */
     struct form form;
-    struct memo_question asked;
+    struct response_cache_question asked;
     struct loop *loop;
     const struct caller *caller;
     uint64_t fingerprint; /* Of what the client has */
@@ -36,7 +36,7 @@ struct reading {
  * for its grants. Returns the revision. */
 static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret_catalog)
 {
-    struct memo_question *asked = &reading->asked;
+    struct response_cache_question *asked = &reading->asked;
     const uint64_t revision = naming_registry_read(asked->registry, ret_catalog);
     asked->query.filter = services_filter(loop_grants(reading->loop), &reading->caller->identity,
                                           &asked->query, &asked->reader);
@@ -97,8 +97,8 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
     struct form *form = &reading->form;
     struct account account = {.budget = loop->server->budget, .forces = reading->room != NULL};
     size_t bytes;
-    struct blob *json = memo_answer(&reading->asked, catalog, revision,
-                                    loop->server->options.datacenter, &account, &bytes);
+    struct blob *json = response_cache_answer(&reading->asked, catalog, revision,
+                                              loop->server->options.datacenter, &account, &bytes);
     account_settle(&account);
     if (reading->room != NULL) {
         room_leave(reading->room);
@@ -122,8 +122,8 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
     if (bytes == 0) {
         form_fail(form, 404, "unknown service ID: %s", reading->asked.query.id);
     } else if (reading->asked.shape == RENDER_SERVICE) {
-        const char *hash =
-            form_print(form, "%" PRIx64, memo_fingerprint(&reading->asked, catalog, revision));
+        const char *hash = form_print(
+            form, "%" PRIx64, response_cache_fingerprint(&reading->asked, catalog, revision));
         h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("x-consul-contenthash"), 0,
                               "X-Consul-ContentHash", hash, strlen(hash));
     }
@@ -144,7 +144,7 @@ static bool is_news(void *context)
     const uint64_t revision = catalog_take(reading, &catalog);
     const bool differs =
         sight_of(reading) != reading->sight ||
-        memo_fingerprint(&reading->asked, &catalog, revision) != reading->fingerprint;
+        response_cache_fingerprint(&reading->asked, &catalog, revision) != reading->fingerprint;
     naming_catalog_free(&catalog);
     return differs;
 }
@@ -179,7 +179,7 @@ static bool is_known(const struct reading *reading, h2o_req_t *req,
     const h2o_iovec_t hash = query_value(req, "hash");
     if (reading->asked.shape == RENDER_SERVICE && hash.len > 0) {
         return strtoull(hash.base, NULL, 16) ==
-               memo_fingerprint(&reading->asked, catalog, revision);
+               response_cache_fingerprint(&reading->asked, catalog, revision);
     }
     const uint64_t index = reading->poll.options.index;
     return index != 0 && index <= revision &&
@@ -210,7 +210,7 @@ static void catalog_read(struct request *request)
         options->level = URI_LEVEL_CONSISTENT;
         request_submit_consistent(request, caught_up);
     } else if (is_known(reading, request->req, &catalog, revision)) {
-        reading->fingerprint = memo_fingerprint(&reading->asked, &catalog, revision);
+        reading->fingerprint = response_cache_fingerprint(&reading->asked, &catalog, revision);
         reading->sight = sight_of(reading);
         const struct topic_wait wait = {.topic = naming_topic_of_query(&reading->asked.query),
                                         .after = revision,

@@ -349,13 +349,13 @@ void registration_of_session(struct form *form, json_t *body, const char *agent,
                              uint64_t lease)
 {
     static const char *const lists[] = {"Checks", "NodeChecks", "ServiceChecks"};
-    struct naming_item bond = {.kind = NAMING_BOND,
-                               .node = form_text(form, body, "Node", member),
-                               .address = agent,
-                               .lease = lease};
-    const bool is_here = strcasecmp(bond.node, member) == 0;
+    struct naming_item session_check = {.kind = NAMING_SESSION_CHECK,
+                                        .node = form_text(form, body, "Node", member),
+                                        .address = agent,
+                                        .lease = lease};
+    const bool is_here = strcasecmp(session_check.node, member) == 0;
     if (!is_here) {
-        form_step(form, NAMING_SET, &bond);
+        form_step(form, NAMING_SET, &session_check);
     }
     bool has_list = false;
     for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++) {
@@ -363,18 +363,19 @@ void registration_of_session(struct form *form, json_t *body, const char *agent,
         has_list = has_list || list != NULL;
         for (size_t i = 0; i < json_array_size(list); i++) {
             json_t *check = json_array_get(list, i);
-            bond.id = json_is_object(check)
-                          ? form_text(form, check, "ID", NULL)
-                          : json_string_value(form_element(form, list, i, lists[k], JSON_STRING));
-            if (bond.id == NULL || *bond.id == '\0') {
+            session_check.id =
+                json_is_object(check)
+                    ? form_text(form, check, "ID", NULL)
+                    : json_string_value(form_element(form, list, i, lists[k], JSON_STRING));
+            if (session_check.id == NULL || *session_check.id == '\0') {
                 form_fail(form, 500, "Missing check '' registration");
-            } else if (!is_here || strcmp(bond.id, NAMING_MEMBER_CHECK) != 0) {
-                form_step(form, NAMING_SET, &bond);
+            } else if (!is_here || strcmp(session_check.id, NAMING_MEMBER_CHECK) != 0) {
+                form_step(form, NAMING_SET, &session_check);
             }
         }
     }
     if (!is_here && !has_list) {
-        bond.id = NAMING_MEMBER_CHECK;
-        form_step(form, NAMING_SET, &bond);
+        session_check.id = NAMING_MEMBER_CHECK;
+        form_step(form, NAMING_SET, &session_check);
     }
 }

@@ -6,7 +6,7 @@
 #include "api/consul/naming/writes.h"
 
 #include "api/consul/answer.h"
-#include "api/consul/naming/permit.h"
+#include "api/consul/naming/access_check.h"
 #include "api/consul/naming/registration.h"
 #include "api/consul/query.h"
 #include "front/caller.h"
@@ -20,7 +20,7 @@
 /* In the request's pool. */
 struct writing {
     struct form form;
-    size_t n_steps; /* Without the one that permit_steps() adds */
+    size_t n_steps; /* Without the one that access_check_steps() adds */
     unsigned attempts;
     bool says_true;
     bool is_current;  /* This node has applied all that was committed when the request came */
@@ -67,7 +67,7 @@ static void refusal_explain(struct form *form, size_t step, enum naming_refusal 
         }
         break;
     case NAMING_NO_CHECK:
-        if (item.kind == NAMING_BOND) {
+        if (item.kind == NAMING_SESSION_CHECK) {
             form_fail(form, 500, "Missing check '%s' registration", item.id);
         } else {
             form_fail(form, 404, "Unknown check ID \"%s\" on node %s", item.id, item.node);
@@ -209,11 +209,11 @@ static void heartbeat_take(struct request *request, const struct naming_catalog 
 
 /* ---- Requests ---- */
 
-static struct permit permit_of(const struct request *request)
+static struct access_check permit_of(const struct request *request)
 {
-    return (struct permit){.grants = loop_grants(request->loop),
-                           .identity = &request->caller->identity,
-                           .agent = naming_agent(request->req)};
+    return (struct access_check){.grants = loop_grants(request->loop),
+                                 .identity = &request->caller->identity,
+                                 .agent = naming_agent(request->req)};
 }
 
 /* False: the request was answered, or begins again later. */
@@ -225,15 +225,15 @@ static bool writing_may(struct request *request, const struct naming_catalog *ca
     if (writing->form.status != 0 || caller_has(loop, request->caller, RIGHT_WRITE, SERVICES_ALL)) {
         return true;
     }
-    struct permit permit = permit_of(request);
-    if (permit_steps(&permit, catalog, &writing->form)) {
+    struct access_check access = permit_of(request);
+    if (access_check_steps(&access, catalog, &writing->form)) {
         return true;
     }
     if (!writing->is_current) {
         request_submit_consistent(request, state_confirmed);
         return false;
     }
-    const enum verdict verdict = caller_check(loop, request->caller, RIGHT_WRITE, permit.lacking);
+    const enum verdict verdict = caller_check(loop, request->caller, RIGHT_WRITE, access.lacking);
     caller_refuse(request_take(request), loop, verdict, RIGHT_WRITE);
     return false;
 }
@@ -267,12 +267,12 @@ void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bo
 }
 
 /* A check that the caller may not read is refused as an absent one. */
-static void bonds_check(struct request *request, struct form *form)
+static void session_checks_verify(struct request *request, struct form *form)
 {
     struct naming_catalog catalog;
     naming_registry_read(request->loop->server->options.naming, &catalog);
-    const struct permit permit = permit_of(request);
-    const size_t step = permit_bonds(&permit, &catalog, form);
+    const struct access_check access = permit_of(request);
+    const size_t step = access_check_session(&access, &catalog, form);
     if (step != SIZE_MAX) {
         refusal_explain(form, step, NAMING_NO_CHECK);
     }
@@ -291,7 +291,7 @@ void naming_session_bind(struct request *request, uint64_t lease,
                             naming_agent(req), request->loop->server->options.name, lease);
     form_release(&writing->form);
     if (writing->form.steps.size > 0) {
-        bonds_check(request, &writing->form);
+        session_checks_verify(request, &writing->form);
     }
     steps_submit(request);
 }

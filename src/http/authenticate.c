@@ -1,42 +1,12 @@
-/* See gate.h. */
-#include "http/gate.h"
+/* See authenticate.h. */
+#include "http/authenticate.h"
 
 #include "front/credentials.h"
 #include "front/passwords.h"
 #include "http/api.h"
 #include "http/respond.h"
-#include "security/audit.h"
 
 #include <string.h>
-
-/* ---- Rows ---- */
-
-enum verdict gate_check(struct loop *loop, const struct caller *caller, const struct route *row,
-                        h2o_iovec_t method, h2o_iovec_t what)
-{
-    if (row->rights == RIGHTS_PUBLIC) {
-        return VERDICT_ALLOWED;
-    }
-    const enum verdict verdict = caller_check(
-        loop, caller, row->rights, (struct scope){.shape = SCOPE_SOME, .space = row->space});
-    if (verdict == VERDICT_ALLOWED && (row->rights & ~(RIGHT_ADMIN | RIGHT_JOIN)) == 0) {
-        audit_request(loop->server->options.audit, &caller->identity, &caller->source, method.base,
-                      method.len, what.base, what.len);
-    }
-    return verdict;
-}
-
-bool gate_is_shut(struct loop *loop, const struct route *row)
-{
-    if (row->rights == RIGHTS_PUBLIC || row->rights == RIGHT_MONITOR ||
-        !loop_grants(loop)->enabled) {
-        return false;
-    }
-    loop_view_renew(loop);
-    return loop->view.is_removed;
-}
-
-/* ---- Requests ---- */
 
 /* In the request's pool. */
 struct passing {
@@ -55,7 +25,7 @@ static void route(h2o_req_t *req, struct loop *loop, const struct passing *passi
     const struct http_api *api = loop->server->options.api;
     const struct route *row = passing->row;
 
-    if (gate_is_shut(loop, row)) {
+    if (route_is_shut(loop, row)) {
         respond_unavailable(
             req, loop, "no_leader",
             "this node was removed from the cluster, and no longer knows who may do what",
@@ -63,7 +33,7 @@ static void route(h2o_req_t *req, struct loop *loop, const struct passing *passi
         return;
     }
     const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));
-    const enum verdict verdict = gate_check(loop, caller_of(req), row, req->method, path);
+    const enum verdict verdict = route_check(loop, caller_of(req), row, req->method, path);
     if (verdict != VERDICT_ALLOWED) {
         caller_refuse(req, loop, verdict, row->rights);
     } else if (api->admit == NULL || api->admit(req, loop, path)) {
@@ -111,7 +81,7 @@ static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passin
     return true;
 }
 
-void gate_pass(h2o_req_t *req, struct loop *loop)
+void authenticate_request(h2o_req_t *req, struct loop *loop)
 {
     const size_t length = path_length(req);
     const struct route_table *table = loop->server->options.api->table_of(req->path.base, length);

@@ -2,20 +2,20 @@
  *
  * An endpoint checks its keys before it looks whether they exist. A request that has waited checks again
  * before it shows a value: this node may have learnt of a change of rights meanwhile. */
-#ifndef TIERKV_API_NATIVE_PERMIT_H
-#define TIERKV_API_NATIVE_PERMIT_H
+#ifndef TIERKV_API_NATIVE_ACCESS_CHECK_H
+#define TIERKV_API_NATIVE_ACCESS_CHECK_H
 
 #include "front/caller.h"
 #include "front/request.h"
 
 /* caller_may() for the key of a request that waits. False: it was answered. */
-bool permit_key(struct request *request, unsigned rights);
+bool access_check_key(struct request *request, unsigned rights);
 
 /* The keys with that prefix. The scope points to the prefix and into `ret_end`. */
-struct scope permit_scope_prefix(const void *prefix, size_t n,
-                                 unsigned char ret_end[static TIERS_KEY_BYTES_MAX + 1]);
+struct scope access_check_scope_prefix(const void *prefix, size_t n,
+                                       unsigned char ret_end[static TIERS_KEY_BYTES_MAX + 1]);
 
 /* When the caller's login ends, in Unix time. 0: it came without one. */
-uint64_t permit_login_end_ms(h2o_req_t *req, struct loop *loop);
+uint64_t access_check_login_end_ms(h2o_req_t *req, struct loop *loop);
 
 #endif

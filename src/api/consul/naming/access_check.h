@@ -3,13 +3,13 @@
  * This node tries them on its own catalog, and checks the right on each service that they concern. The
  * catalog may change before they are applied. So a last step lists these services, and the command is refused
  * if it then concerns another one. Runs on the loop's thread. */
-#ifndef TIERKV_API_CONSUL_NAMING_PERMIT_H
-#define TIERKV_API_CONSUL_NAMING_PERMIT_H
+#ifndef TIERKV_API_CONSUL_NAMING_ACCESS_CHECK_H
+#define TIERKV_API_CONSUL_NAMING_ACCESS_CHECK_H
 
 #include "api/consul/naming/form.h"
 #include "security/services.h"
 
-struct permit {
+struct access_check {
     /* Set by the caller */
     const struct grants *grants;
     const struct client_identity *identity;
@@ -20,10 +20,11 @@ struct permit {
 };
 
 /* True: it may, and the form has got that last step. */
-bool permit_steps(struct permit *permit, const struct naming_catalog *catalog, struct form *form);
-/* For the bonds of a session: the first step that names a check which the identity may not read.
+bool access_check_steps(struct access_check *access, const struct naming_catalog *catalog,
+                        struct form *form);
+/* For the session checks of a session: the first step that names a check which the identity may not read.
  * SIZE_MAX: none does. */
-size_t permit_bonds(const struct permit *permit, const struct naming_catalog *catalog,
-                    const struct form *form);
+size_t access_check_session(const struct access_check *access, const struct naming_catalog *catalog,
+                            const struct form *form);
 
 #endif

@@ -1,5 +1,5 @@
-/* See permit.h. */
-#include "api/consul/naming/permit.h"
+/* See access_check.h. */
+#include "api/consul/naming/access_check.h"
 
 #include "naming/reach.h"
 
@@ -13,17 +13,17 @@
 #define MEMBER_SERVICE  "consul"
 
 struct trial {
-    struct permit *permit;
+    struct access_check *access;
     struct catalog_txn draft;
     struct naming_item limit; /* Its tags are the services that are permitted so far */
     size_t names_bytes;
     char names[NAMES_BYTES_MAX];
 };
 
-static bool may_write(struct permit *permit, struct scope scope)
+static bool may_write(struct access_check *access, struct scope scope)
 {
-    permit->lacking = scope;
-    return authorize(permit->grants, permit->identity, RIGHT_WRITE, scope) == VERDICT_ALLOWED;
+    access->lacking = scope;
+    return authorize(access->grants, access->identity, RIGHT_WRITE, scope) == VERDICT_ALLOWED;
 }
 
 static bool service_permit(void *context, const char *service)
@@ -34,13 +34,13 @@ static bool service_permit(void *context, const char *service)
         return true; /* A step that only names an id has no name */
     }
     if (size > NAMES_BYTES_MAX - trial->names_bytes) {
-        trial->permit->lacking = SERVICES_ALL;
+        trial->access->lacking = SERVICES_ALL;
         return false;
     }
     memcpy(trial->names + trial->names_bytes, service, size);
     trial->names_bytes += size;
     trial->limit.tags.n++;
-    return may_write(trial->permit, services_scope(service, trial->permit->name));
+    return may_write(trial->access, services_scope(service, trial->access->name));
 }
 
 static bool is_address(const char *text)
@@ -56,7 +56,7 @@ static bool prepares_for_others(const struct trial *trial, const struct naming_i
     const bool is_of_node = item->kind == NAMING_NODE
                                 ? strcasecmp(item->address, item->node) != 0
                                 : item->kind == NAMING_CHECK && *item->service == '\0';
-    return is_of_node && is_address(item->node) && strcmp(item->node, trial->permit->agent) != 0;
+    return is_of_node && is_address(item->node) && strcmp(item->node, trial->access->agent) != 0;
 }
 
 /* Members are not stored. So a step that seems to change nothing hides the member behind another node. */
@@ -75,7 +75,7 @@ static bool step_permit(struct trial *trial, enum naming_verb verb, const struct
     const struct naming_item *present = naming_find_same(catalog, item);
     const bool registers =
         verb == NAMING_SET || verb == NAMING_DEFINE || (verb == NAMING_ADD && present == NULL);
-    if (registers && prepares_for_others(trial, item) && !may_write(trial->permit, SERVICES_ALL)) {
+    if (registers && prepares_for_others(trial, item) && !may_write(trial->access, SERVICES_ALL)) {
         return false;
     }
     if (item->kind == NAMING_NODE) {
@@ -113,14 +113,15 @@ static bool steps_try(struct trial *trial, const struct form *form)
     return naming_reach_of_txn(&trial->draft, service_permit, trial);
 }
 
-bool permit_steps(struct permit *permit, const struct naming_catalog *catalog, struct form *form)
+bool access_check_steps(struct access_check *access, const struct naming_catalog *catalog,
+                        struct form *form)
 {
     struct trial *trial = malloc(sizeof(*trial));
     if (trial == NULL) {
         form_fail(form, 500, "out of memory");
         return true;
     }
-    trial->permit = permit;
+    trial->access = access;
     trial->draft =
         (struct catalog_txn){.catalog = naming_catalog_copy(catalog), .timer_new = timer_new};
     trial->limit = (struct naming_item){
@@ -151,19 +152,21 @@ static bool is_hidden(const struct naming_catalog *catalog, const struct naming_
                            : naming_node_shown(catalog, filter, check->node) == NULL;
 }
 
-size_t permit_bonds(const struct permit *permit, const struct naming_catalog *catalog,
-                    const struct form *form)
+size_t access_check_session(const struct access_check *access, const struct naming_catalog *catalog,
+                            const struct form *form)
 {
     const struct naming_query query = {.subject = NAMING_OF_CHECKS};
     struct services_reader reader;
     const struct naming_filter *filter =
-        services_filter(permit->grants, permit->identity, &query, &reader);
+        services_filter(access->grants, access->identity, &query, &reader);
     for (size_t i = 0; filter != NULL && i < form->steps.size; i++) {
-        const struct naming_item bond = form_step_item(form, i);
-        const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, bond.node, bond.id);
+        const struct naming_item session_check = form_step_item(form, i);
+        const struct naming_item *check =
+            naming_find(catalog, NAMING_CHECKS, session_check.node, session_check.id);
         if (is_hidden(catalog, filter,
                       check != NULL ? check
-                                    : naming_find(catalog, NAMING_CHECKS, bond.address, bond.id))) {
+                                    : naming_find(catalog, NAMING_CHECKS, session_check.address,
+                                                  session_check.id))) {
             return i;
         }
     }

@@ -1,5 +1,5 @@
 /* Steps that were permitted for one catalog, and are applied to a later one. */
-#include "api/consul/naming/permit.h"
+#include "api/consul/naming/access_check.h"
 
 #include "lib/test.h"
 
@@ -30,13 +30,13 @@ static enum naming_refusal steps_apply(const struct form *form, const char *name
 static void a_service_that_came_after_the_check_is_not_touched(void **state)
 {
     const struct client_identity identity = {.trusted = true};
-    struct permit permit = {.grants = grants_empty(), .identity = &identity, .agent = ""};
+    struct access_check permit = {.grants = grants_empty(), .identity = &identity, .agent = ""};
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
     struct form form = {.pool = &pool};
     struct naming_catalog catalog = catalog_with("web");
     form_step(&form, NAMING_REMOVE, &node);
-    assert_true(permit_steps(&permit, &catalog, &form));
+    assert_true(access_check_steps(&permit, &catalog, &form));
     assert_int_equal(steps_apply(&form, "web"), NAMING_ACCEPTED);
     assert_int_equal(steps_apply(&form, "vault"), NAMING_BEYOND_LIMIT);
     naming_catalog_free(&catalog);

@@ -1,15 +1,15 @@
-/* See permit.h. */
-#include "api/native/permit.h"
+/* See access_check.h. */
+#include "api/native/access_check.h"
 
 #include "base/clock.h"
 #include "front/credentials.h"
 #include "front/subscriber.h"
-#include "http/gate.h"
+#include "http/authenticate.h"
 #include "security/token.h"
 
 #include <string.h>
 
-bool permit_key(struct request *request, unsigned rights)
+bool access_check_key(struct request *request, unsigned rights)
 {
     struct loop *loop = request->loop;
     const enum verdict verdict =
@@ -20,8 +20,8 @@ bool permit_key(struct request *request, unsigned rights)
     return verdict == VERDICT_ALLOWED;
 }
 
-struct scope permit_scope_prefix(const void *prefix, size_t n,
-                                 unsigned char ret_end[static TIERS_KEY_BYTES_MAX + 1])
+struct scope access_check_scope_prefix(const void *prefix, size_t n,
+                                       unsigned char ret_end[static TIERS_KEY_BYTES_MAX + 1])
 {
     return subscriber_scope(&(struct range_keys){.from = prefix,
                                                  .from_len = n,
@@ -29,7 +29,7 @@ struct scope permit_scope_prefix(const void *prefix, size_t n,
                                                  .to_len = range_prefix_end(prefix, n, ret_end)});
 }
 
-uint64_t permit_login_end_ms(h2o_req_t *req, struct loop *loop)
+uint64_t access_check_login_end_ms(h2o_req_t *req, struct loop *loop)
 {
     struct client_identity identity = caller_of(req)->identity;
     const struct grants *grants = loop_grants(loop);

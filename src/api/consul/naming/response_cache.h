@@ -5,14 +5,14 @@
  *
  * A thread keeps 16 answers of up to 1 MiB, until it ends. All threads together keep a 16th of the memory budget
  * at most. A thread must serve one registry only. */
-#ifndef TIERKV_API_CONSUL_NAMING_MEMO_H
-#define TIERKV_API_CONSUL_NAMING_MEMO_H
+#ifndef TIERKV_API_CONSUL_NAMING_RESPONSE_CACHE_H
+#define TIERKV_API_CONSUL_NAMING_RESPONSE_CACHE_H
 
 #include "api/consul/naming/render.h"
 #include "naming/registry.h"
 #include "security/services.h"
 
-struct memo_question {
+struct response_cache_question {
     struct naming_registry *registry;
     struct naming_query query;
     enum render_shape shape;
@@ -21,10 +21,11 @@ struct memo_question {
 
 /* As naming_fingerprint() and render_blob(). `catalog` and `revision` are the last that this thread has
  * read from the registry. */
-uint64_t memo_fingerprint(const struct memo_question *question,
-                          const struct naming_catalog *catalog, uint64_t revision);
-struct blob *memo_answer(const struct memo_question *question, const struct naming_catalog *catalog,
-                         uint64_t revision, const char *datacenter, struct account *account,
-                         size_t *ret_bytes);
+uint64_t response_cache_fingerprint(const struct response_cache_question *question,
+                                    const struct naming_catalog *catalog, uint64_t revision);
+struct blob *response_cache_answer(const struct response_cache_question *question,
+                                   const struct naming_catalog *catalog, uint64_t revision,
+                                   const char *datacenter, struct account *account,
+                                   size_t *ret_bytes);
 
 #endif
