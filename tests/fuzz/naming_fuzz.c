@@ -42,7 +42,13 @@ static void line_apply(struct catalog_txn *txn, const uint8_t *line, size_t n)
     struct form form = {.pool = &pool};
     line_translate(&form, line, n);
     for (size_t i = 0; i < form.steps.size && form.status == 0; i++) {
-        const struct command_op *op = &form.steps.entries[i];
+        const struct kv_change *step = &form.steps.entries[i];
+        const struct command_op *op = &(struct command_op){
+            .type = step->type == KV_CHANGE_PUT ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
+            .key = step->key.at,
+            .key_len = step->key.n,
+            .value = step->value.at,
+            .value_len = step->value.n};
         struct naming_item item;
         const bool is_valid = naming_item_decode(op->value, op->value_len, &item);
         assert(is_valid && command_size(COMMAND_NAMING, op, 1) > 0);

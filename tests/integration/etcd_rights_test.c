@@ -272,7 +272,8 @@ static void expect_own_row(const struct route_table *table, const char *path)
 {
     const struct route *row = route_find(table, h2o_iovec_init("POST", 4), path, strlen(path));
 
-    if (row == NULL || strcmp(row->path, path) != 0) {
+    if (row == NULL || strncmp(row->path, path, row->path_length) != 0 ||
+        strcmp(path + row->path_length, row->has_rest ? "*" : "") != 0) {
         fail_msg("%s has no row", path);
     }
 }
