@@ -10,14 +10,12 @@
 /* How long a loop goes by what it knows about the age of the state. */
 #define AGE_RENEW_MS 5
 
-void loop_view_renew(struct loop *loop)
+/* Not inlined, so that the usual call needs no room for the status. */
+__attribute__((noinline)) static void view_read(struct loop *loop)
 {
     const struct replica *replica = loop->server->options.replica;
     struct replica_status status;
 
-    if (loop->view.known && replica_status_version(replica) == loop->view.version) {
-        return;
-    }
     replica_status(replica, &status);
     loop->view.known = true;
     loop->view.version = status.version;
@@ -27,6 +25,14 @@ void loop_view_renew(struct loop *loop)
                                              status.leader_http_address);
     loop->view.term_len =
         (size_t)snprintf(loop->view.term, sizeof(loop->view.term), "%" PRIu64, status.term);
+}
+
+void loop_view_renew(struct loop *loop)
+{
+    if (!loop->view.known ||
+        replica_status_version(loop->server->options.replica) != loop->view.version) {
+        view_read(loop);
+    }
 }
 
 uint64_t loop_state_age_ms(struct loop *loop)

@@ -193,7 +193,8 @@ void http_configure(struct http_server *server)
     /* Below this limit, endpoints answer 413 themselves. Beyond it nothing more is buffered: libh2o
      * refuses such a body over HTTP/1. Over HTTP/2 the endpoint still refuses it (guard_body.h). */
     config->max_request_entity_size = 2 * intake_body_bytes_max(server) + 65536;
-    config->http1.req_timeout = REQUEST_MS_MAX; /* buffers.c ends idle and stalled connections */
+    config->http1.req_timeout =
+        REQUEST_MS_MAX; /* server/patrol.c ends idle and stalled connections */
     config->http2.idle_timeout = options->idle_timeout_ms;
     config->http2.max_concurrent_requests_per_connection = 1024;
     host = h2o_config_register_host(config, h2o_iovec_init(H2O_STRLIT("default")), 65535);

@@ -8,6 +8,10 @@
 /* With regard to upper and lower case, which h2o_contains_token() would ignore. */
 bool route_method_is_in(h2o_iovec_t method, const char *methods)
 {
+    if (h2o_memis(method.base, method.len, H2O_STRLIT("GET")) && strncmp(methods, "GET", 3) == 0 &&
+        methods[3] == ',') {
+        return true; /* Most requests */
+    }
     while (*methods != '\0') {
         size_t n = 0;
         while (n < method.len && methods[n] == method.base[n] && methods[n] != ',' &&

@@ -54,8 +54,9 @@ bool key_wait_is_asked(const h2o_req_t *req)
 {
     const char *at = req->path.base + req->query_at, *end = req->path.base + req->path.len;
 
-    if (req->query_at == SIZE_MAX || !(h2o_memis(req->method.base, req->method.len, "GET", 3) ||
-                                       h2o_memis(req->method.base, req->method.len, "HEAD", 4))) {
+    if (req->query_at == SIZE_MAX || req->path.len - req->query_at < strlen("?wait=") ||
+        !(h2o_memis(req->method.base, req->method.len, "GET", 3) ||
+          h2o_memis(req->method.base, req->method.len, "HEAD", 4))) {
         return false;
     }
     while (at != NULL) {

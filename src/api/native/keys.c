@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool method_is(const h2o_req_t *req, const char *name)
+__attribute__((always_inline)) inline bool method_is(const h2o_req_t *req, const char *name)
 {
     return h2o_memis(req->method.base, req->method.len, name, strlen(name));
 }

@@ -384,19 +384,31 @@ void value_answer_error(h2o_req_t *req, struct loop *loop, int status)
     }
 }
 
+static bool has_condition(const h2o_req_t *req)
+{
+    for (size_t i = 0; i < req->headers.size; i++) {
+        const h2o_iovec_t *name = req->headers.entries[i].name;
+        if (name == &H2O_TOKEN_IF_MATCH->buf || name == &H2O_TOKEN_IF_NONE_MATCH->buf) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void answer(h2o_req_t *req, struct loop *loop, const struct asked *asked, int status,
                    const struct tiers_record *record)
 {
     struct asked unchanged;
+    const bool compares = status == 0 && has_condition(req);
     const uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
 
-    if (status == 0 && !preferences_match_holds(req, revision)) {
+    if (compares && !preferences_match_holds(req, revision)) {
         tiers_record_release(record);
         value_answer_add_etag(req, revision);
         respond_error(req, loop, 412, "changed", preferences_mismatch_text(req), OUTCOME_NONE);
         return;
     }
-    if (status == 0 && preferences_has(req, revision)) {
+    if (compares && preferences_has(req, revision)) {
         req->res.status = 304; /* The same header fields as for 200, but no body */
         unchanged = *asked;
         unchanged.head = true;
