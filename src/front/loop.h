@@ -40,7 +40,7 @@ struct http_server {
     } buffers;
     _Atomic size_t kept_bytes; /* For shared_ranges.c */
     _Atomic uint32_t connections;
-    _Atomic uint32_t waiters; /* Requests that wait for changes: watching.h */
+    _Atomic uint32_t waiters; /* Requests that wait for changes: waiting_client.h */
     pthread_mutex_t watching_mutex;
     int watching_loops;    /* Those that want the feed of changes */
     struct logins *logins; /* The thread for passwords */

@@ -22,7 +22,7 @@ void grpc_begin(struct connection *connection);
 void grpc_turn(struct loop *loop);
 /* Whether the next turn should not wait. */
 bool grpc_is_due(const struct loop *loop);
-/* For buffers.c: says what the connection holds, and whether it moves data. Looks after those that are idle, too. */
+/* For server/patrol.c: says what the connection holds, and whether it moves data. Looks after those that are idle, too. */
 void grpc_look(struct connection *connection, uint64_t now_ms);
 
 /* Tells all clients that the server stops, and ends the calls that are streams. */

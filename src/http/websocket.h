@@ -37,7 +37,7 @@ void websocket_send_parts(struct websocket *socket, const h2o_iovec_t *parts, si
 /* Closes after what was sent. */
 void websocket_end(struct websocket *socket);
 
-/* For buffers.c: says what the connection holds, and asks a silent client whether it is there. */
+/* For server/patrol.c: says what the connection holds, and asks a silent client whether it is there. */
 void websocket_look(struct connection *connection, uint64_t now_ms);
 
 #endif

@@ -15,7 +15,7 @@ void handshakes_close(struct http_server *server);
 
 /* Takes a new connection. Closes it, or passes it to connection_serve(). */
 void handshake_begin(struct connection *connection);
-/* For buffers.c: says what the handshake holds. Lets it go on when its turn has come, and ends it when its
+/* For server/patrol.c: says what the handshake holds. Lets it go on when its turn has come, and ends it when its
  * time is over. */
 void handshake_look(struct connection *connection, uint64_t now_ms);
 
