@@ -297,7 +297,7 @@ static void choice_read(struct json_reader *reader, const struct etcd_message *t
     for (size_t i = 0; i < type->n; i++) {
         const struct etcd_field *field = &type->fields[i];
         const bool is_given = type->choice.rule == CHOICE_GIVEN;
-        if (field->form != FORM_CHOICE ||
+        if (field->name == NULL || field->form != FORM_CHOICE ||
             (is_given && field->number != etcd_chosen(type, object))) {
             continue;
         }

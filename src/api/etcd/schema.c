@@ -46,7 +46,7 @@ struct etcd_values etcd_values_of(const struct etcd_message *type, const struct 
     struct etcd_values values = {.at = (const char *)object + field->offset, .n = 1};
 
     if (field->form >= FORM_LIST) {
-        memcpy(&values.at, values.at, sizeof(values.at));
+        values.at = *(const void *const *)(const void *)values.at;
         values.n = *(const size_t *)((const char *)object + field->second);
         values.size = field->kind == FIELD_MESSAGE ? field->message->size
                       : field->kind == FIELD_ROW   ? sizeof(struct kv_row)
