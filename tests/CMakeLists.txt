@@ -260,14 +260,17 @@ endif()
 # libraries, so that they take the place of libuv, of the wire and of the log's disk.
 file(GLOB sim_sources CONFIGURE_DEPENDS sim/sim_*.c)
 list(FILTER sim_sources EXCLUDE REGEX "sim_(main|test)\\.c$")
-add_library(simulation_of_nodes OBJECT ${sim_sources} lib/log_disk/log_disk.c)
-target_link_libraries(simulation_of_nodes PUBLIC testlib faultlib tierkv_node tierkv_watch tierkv_replica tierkv_state
-                      tierkv_command ${libs_tiers} tierkv_base)
+add_library(simulation_of_nodes OBJECT ${sim_sources} lib/log_disk/log_disk.c
+            ${PROJECT_SOURCE_DIR}/src/api/consul/txn_plan.c)
+target_link_libraries(simulation_of_nodes PUBLIC testlib faultlib tierkv_node tierkv_kv tierkv_watch tierkv_replica
+                      tierkv_state tierkv_command ${libs_tiers} tierkv_base)
 target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=driver_init,--wrap=driver_read,--wrap=driver_submit
                     LINKER:--wrap=state_apply_entry,--wrap=state_apply_empty
                     LINKER:--wrap=command_view_next,--wrap=requests_find,--wrap=store_look,--wrap=store_delete
                     LINKER:--wrap=cluster_version_check
+                    LINKER:--wrap=history_feed_take,--wrap=history_feed_status
+                    LINKER:--wrap=kv_next,--wrap=kv_txn_guard_read,--wrap=rebase_begin
                     LINKER:--wrap=pthread_create,--wrap=pthread_join
                     LINKER:--wrap=pthread_cond_wait,--wrap=pthread_cond_timedwait
                     LINKER:--wrap=nanosleep,--wrap=log_write

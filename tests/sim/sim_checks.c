@@ -242,9 +242,10 @@ static void model_apply(struct sim_checks *checks, uint64_t index,
     sim_model_apply(model, index, payload->base, payload->len);
     const struct sim_model_change *changes = sim_model_changes(model, checks->revision_before, &n);
     for (size_t i = 0; i < n; i++) {
-        if (memcmp(changes[i].key, "key", 3) == 0) { /* Others belong to sim_txn.c */
-            value_applied(checks, index, sim_key_of(changes[i].key, changes[i].key_len),
-                          changes[i].number);
+        if (memcmp(changes[i].key, "key", 3) == 0) { /* Others belong to other clients */
+            uint64_t value;
+            memcpy(&value, changes[i].text, sizeof(value));
+            value_applied(checks, index, sim_key_of(changes[i].key, changes[i].key_len), value);
         }
     }
 }

@@ -1,6 +1,7 @@
 /* See sim_client.h. */
 #include "sim/sim_client.h"
 
+#include "kv/write.h"
 #include "sim/sim_counts.h"
 
 #include "tiers/tiers.h"
@@ -295,22 +296,23 @@ static struct replica_operation *operation_make(struct sim_client *client)
 {
     struct sim_clients *all = client->all;
     char key[SIM_KEY_BYTES];
-    struct replica_put put = {.key = key, .key_len = sim_key_text(client->key, key)};
+    struct kv_change change = {.type = KV_CHANGE_DELETE,
+                               .key = {key, sim_key_text(client->key, key)}};
     bool large = client->request == REQUEST_LARGE;
 
     if (client->request == REQUEST_CONSISTENT) {
         return replica_read_index_new();
     }
-    if (client->request == REQUEST_DELETE) {
-        return replica_delete_new(key, put.key_len);
+    if (client->request != REQUEST_DELETE) {
+        change.type = KV_CHANGE_PUT;
+        change.value.n = sizeof(client->value) +
+                         random_below(&all->random, (large ? LARGE_BYTES_MAX : VALUE_BYTES_MAX) -
+                                                        sizeof(client->value));
+        random_fill(&all->random, all->value, change.value.n);
+        memcpy(all->value, &client->value, sizeof(client->value));
+        change.value.at = (const char *)all->value;
     }
-    put.value_len = sizeof(client->value) +
-                    random_below(&all->random, (large ? LARGE_BYTES_MAX : VALUE_BYTES_MAX) -
-                                                   sizeof(client->value));
-    random_fill(&all->random, all->value, put.value_len);
-    memcpy(all->value, &client->value, sizeof(client->value));
-    put.value = all->value;
-    return replica_put_new(&put, 1);
+    return kv_write_operation(&(struct kv_write){0}, &change, 1);
 }
 
 static void operation_send(struct sim_client *client)

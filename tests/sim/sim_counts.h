@@ -13,10 +13,23 @@
     X(REFUSED, "requests refused")                                                                 \
     X(OUTCOME_UNKNOWN, "requests without an answer")                                               \
     X(LEASES_RENEWED, "leases renewed")                                                            \
+    X(LEASES_REVOKED, "leases revoked")                                                            \
     X(LEASES_ENDED, "leases ended")                                                                \
     X(TXNS, "transactions carried out")                                                            \
     X(TXNS_REFUSED, "transactions whose guards do not hold")                                       \
     X(TXNS_REPEATED, "transactions sent again with their id")                                      \
+    X(BRANCHES_THEN, "etcd transactions whose compares hold")                                      \
+    X(BRANCHES_ELSE, "etcd transactions whose compares do not hold")                               \
+    X(CONSUL_TXNS, "Consul transactions carried out")                                              \
+    X(CONSUL_TXNS_FAILED, "Consul transactions in which an operation fails")                       \
+    X(TXNS_RETRIED, "transactions decided again after a refusal")                                  \
+    X(TXNS_REBASED, "the same, with reads rebased after the commit")                               \
+    X(RANGES, "ranges of several pages")                                                           \
+    X(RANGES_PAST, "the same, at a past revision")                                                 \
+    X(RANGES_FOLDED, "the same, with a separator")                                                 \
+    X(READS_LOST, "reads for which the history was too short")                                     \
+    X(WAITS_WOKEN, "waits ended by a change")                                                      \
+    X(WAITS_OVER, "waits whose time was over")                                                     \
     X(KEYS_ENDED, "keys whose time was over")                                                      \
     X(WATCHED, "pages of changes for watchers")                                                    \
     X(WATCH_READINGS, "pages that came from the history")                                          \

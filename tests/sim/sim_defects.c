@@ -1,6 +1,7 @@
 /* Plants defects into the tested code, of the kinds that the simulation has to find. The linker
  * uses these functions instead of the real ones. */
 #include "command/codec.h"
+#include "kv/call.h"
 #include "replica/replica_private.h"
 #include "sim/sim_client.h"
 #include "sim/sim_release.h"
@@ -142,6 +143,44 @@ int delete_maybe(struct store *store, const void *key, size_t key_len, bool *ret
         (void)store_revision(store);
     }
     return error;
+}
+
+/* ---- The core ---- */
+
+enum kv_step rebase_really(struct kv_call *call) __asm__("__real_rebase_begin");
+enum kv_step rebase_maybe(struct kv_call *call) __asm__("__wrap_rebase_begin");
+void guard_really(struct kv_call *call, struct kv_read *read) __asm__("__real_kv_txn_guard_read");
+void guard_maybe(struct kv_call *call, struct kv_read *read) __asm__("__wrap_kv_txn_guard_read");
+enum kv_step step_really(struct kv_call *call) __asm__("__real_kv_next");
+enum kv_step step_maybe(struct kv_call *call) __asm__("__wrap_kv_next");
+
+enum kv_step rebase_maybe(struct kv_call *call)
+{
+    const enum sim_defect defect = sim_world->story->defect;
+
+    if ((defect == SIM_DEFECT_PAGES_NOT_REBASED && call->listing != NULL && call->fetch.at == 0) ||
+        (defect == SIM_DEFECT_RESULTS_NOT_REBASED && call->txn.is_committed)) {
+        call->rebase.upto = call->rebase.after;
+    }
+    return rebase_really(call);
+}
+
+void guard_maybe(struct kv_call *call, struct kv_read *read)
+{
+    if (sim_world->story->defect != SIM_DEFECT_READ_NOT_GUARDED) {
+        guard_really(call, read);
+    }
+}
+
+enum kv_step step_maybe(struct kv_call *call)
+{
+    const enum kv_step step = step_really(call);
+
+    if (step == KV_STEP_WATCH && sim_world->story->defect == SIM_DEFECT_WAIT_FROM_NOW &&
+        call->watch.after < kv_applied(call)) {
+        call->watch.after = kv_applied(call);
+    }
+    return step;
 }
 
 /* ---- Answers ---- */

@@ -1,8 +1,8 @@
 /* See sim_leases.h. */
 #include "sim/sim_leases.h"
 
-#include "command/codec.h"
-#include "sim/sim_counts.h"
+#include "sim/sim_call.h"
+#include "sim/sim_model.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@
 #define KEY_BYTES   24
 
 /* The next request of a keeper. */
-enum step { STEP_SET, STEP_PUT, STEP_RENEW, STEP_LOOK };
+enum step { STEP_SET, STEP_PUT, STEP_RENEW, STEP_REVOKE, STEP_LOOK };
 
 struct keeper {
     struct sim_leases *all;
@@ -28,18 +28,18 @@ struct keeper {
     uint64_t lease, ttl_ms;
     uint64_t keep_until_ms; /* Renews it until then */
     uint64_t safe_until_ms; /* The lease may not end before */
-    uint64_t due_ms;        /* When it sends a request, or gives up */
+    uint64_t due_ms;        /* When it sends a request */
     uint64_t sent_ms;
-    struct sim_node *node;               /* The one that was asked */
-    size_t believes;                     /* Place of the assumed leader */
-    struct replica_operation *operation; /* NULL: it does not wait */
+    size_t believes; /* Place of the node to ask */
+    bool is_busy;
+    char key[KEY_BYTES];
+    struct kv_op put; /* Binds the key to the lease */
 };
 
 struct sim_leases {
     struct sim_world *world;
     struct random random;
     struct keeper keepers[KEEPERS];
-    struct inbox *inbox;
     uint64_t leases;
     bool rest;
 };
@@ -53,6 +53,10 @@ static void lease_begin(struct keeper *keeper)
     keeper->ttl_ms = TTL_MS_MIN + random_below(&all->random, TTL_MS_MAX - TTL_MS_MIN);
     keeper->keep_until_ms = now + random_below(&all->random, KEEP_MS_MAX);
     keeper->safe_until_ms = 0;
+    snprintf(keeper->key, KEY_BYTES, "lease/%llu", (unsigned long long)keeper->lease);
+    keeper->put = (struct kv_op){
+        .type = KV_PUT,
+        .put = {.key = {keeper->key, strlen(keeper->key)}, .lease = (int64_t)keeper->lease}};
 }
 
 struct sim_leases *sim_leases_new(struct sim_world *world)
@@ -61,8 +65,6 @@ struct sim_leases *sim_leases_new(struct sim_world *world)
     assert(leases != NULL);
     leases->world = world;
     random_init(&leases->random, random_next(&world->random));
-    leases->inbox = inbox_new();
-    assert(leases->inbox != NULL);
     for (size_t i = 0; i < KEEPERS; i++) {
         leases->keepers[i] = (struct keeper){.all = leases, .number = i, .due_ms = world->now_ms};
         lease_begin(&leases->keepers[i]);
@@ -70,15 +72,8 @@ struct sim_leases *sim_leases_new(struct sim_world *world)
     return leases;
 }
 
-static void returned_take(struct sim_leases *leases);
-
 void sim_leases_free(struct sim_leases *leases)
 {
-    for (size_t i = 0; i < KEEPERS; i++) {
-        leases->keepers[i].operation = NULL;
-    }
-    returned_take(leases);
-    inbox_free(leases->inbox);
     free(leases);
 }
 
@@ -90,7 +85,7 @@ void sim_leases_rest(struct sim_leases *leases)
 static bool keeper_rests(const struct keeper *keeper)
 {
     return keeper->all->rest && keeper->step == STEP_SET && keeper->safe_until_ms == 0 &&
-           keeper->operation == NULL;
+           !keeper->is_busy;
 }
 
 bool sim_leases_idle(const struct sim_leases *leases)
@@ -113,26 +108,21 @@ uint64_t sim_leases_due_ms(const struct sim_leases *leases)
     return due_ms;
 }
 
-static size_t key_text(const struct keeper *keeper, char ret_key[KEY_BYTES])
-{
-    return (size_t)snprintf(ret_key, KEY_BYTES, "lease/%llu", (unsigned long long)keeper->lease);
-}
-
 /* ---- Answers ---- */
 
 static void request_again(struct keeper *keeper)
 {
     struct sim_leases *all = keeper->all;
     const struct sim_node *leader = sim_world_leader(all->world);
-    keeper->operation = NULL;
     keeper->due_ms = all->world->now_ms + AGAIN_MS;
-    keeper->believes = leader != NULL ? leader->place : random_below(&all->random, all->world->n);
+    keeper->believes = leader != NULL && random_below(&all->random, 2) == 0
+                           ? leader->place
+                           : random_below(&all->random, all->world->n);
 }
 
 /* The leader says that the lease is over. */
-static void lease_over(struct keeper *keeper)
+static void lease_over(struct keeper *keeper, const struct sim_node *node)
 {
-    char key[KEY_BYTES];
     struct tiers_meta meta;
     uint64_t now = keeper->all->world->now_ms;
     sim_event("lease over", keeper->number, keeper->lease, 0);
@@ -142,8 +132,8 @@ static void lease_over(struct keeper *keeper)
     }
     /* A lease that is just ending still has its key. */
     if (keeper->step == STEP_LOOK &&
-        tiers_lookup_meta(keeper->node->tiers, TIERS_SPACE_USER, key, key_text(keeper, key),
-                          &meta) != TIERS_NOT_FOUND) {
+        tiers_lookup_meta(node->tiers, TIERS_SPACE_USER, keeper->key, strlen(keeper->key), &meta) !=
+            TIERS_NOT_FOUND) {
         request_again(keeper);
         return;
     }
@@ -155,116 +145,107 @@ static void lease_over(struct keeper *keeper)
 static void request_done(struct keeper *keeper)
 {
     uint64_t now = keeper->all->world->now_ms;
-    keeper->operation = NULL;
     keeper->due_ms = now + keeper->ttl_ms / 4;
     if (keeper->step == STEP_SET) {
         keeper->step = STEP_PUT;
         keeper->due_ms = now;
     } else if (keeper->step == STEP_PUT) {
         keeper->step = STEP_RENEW;
-    }
-    if (keeper->step == STEP_RENEW && (now >= keeper->keep_until_ms || keeper->all->rest)) {
+    } else if (keeper->step == STEP_REVOKE) {
         keeper->step = STEP_LOOK;
     }
+    if (keeper->step == STEP_RENEW && (now >= keeper->keep_until_ms || keeper->all->rest)) {
+        keeper->step = random_below(&keeper->all->random, 4) == 0 ? STEP_REVOKE : STEP_LOOK;
+    }
 }
 
-static void operation_returned(struct keeper *keeper, const struct replica_operation *operation)
+/* The first page of keys is as of the answer's revision. Further ones may be newer. */
+static void keys_check(const struct keeper *keeper, const struct kv_call *call)
 {
-    int status = operation->status;
-    if (keeper->node->crashing || !keeper->node->running) {
-        request_again(keeper);
-        return;
+    const struct kv_bytes key = keeper->put.put.key;
+    const struct sim_model_change *version =
+        sim_model_version(keeper->all->world->model, key.at, key.n, UINT64_MAX);
+    bool is_listed = false;
+    for (size_t i = 0; i < call->lease.n_keys; i++) {
+        is_listed = is_listed || bytes_compare(call->lease.keys[i], key) == 0;
     }
-    switch (status) {
-    case 0:
-        if (keeper->step == STEP_SET || keeper->step == STEP_RENEW) {
+    if (version == NULL ? is_listed
+                        : version->revision <= call->revision && is_listed == version->deleted) {
+        sim_fail("the keys of lease %llu are not those at revision %llu",
+                 (unsigned long long)keeper->lease, (unsigned long long)call->revision);
+    }
+}
+
+static void answered(void *owner, const struct sim_call *run)
+{
+    struct keeper *keeper = owner;
+    const struct kv_call *call = &run->call;
+    const int status =
+        call->error != KV_OK ? call->cause
+        : !call->lease.exists && (keeper->step == STEP_RENEW || keeper->step == STEP_LOOK)
+            ? REPLICA_NO_LEASE
+            : 0;
+    keeper->is_busy = false;
+    if (call->error != KV_OK && call->error != KV_REPLICA && call->error != KV_REFUSED) {
+        request_again(keeper);                                  /* Its engine has stopped */
+    } else if (status == 0 || status == REPLICA_LEASE_EXISTS) { /* By an earlier request */
+        if (status == 0 && (keeper->step == STEP_SET || keeper->step == STEP_RENEW)) {
             keeper->safe_until_ms = keeper->sent_ms + keeper->ttl_ms;
             sim_count(SIM_COUNT_LEASES_RENEWED);
+        } else if (keeper->step == STEP_REVOKE) {
+            sim_count(SIM_COUNT_LEASES_REVOKED);
+        }
+        if (keeper->step == STEP_REVOKE || keeper->step == STEP_LOOK) {
+            keys_check(keeper, call); /* A revoke lists none, and leaves none */
         }
         request_done(keeper);
-        break;
-    case REPLICA_LEASE_EXISTS: /* An earlier request was carried out */
-        request_done(keeper);
-        break;
-    case REPLICA_NO_LEASE:
-        lease_over(keeper);
-        break;
-    default:
+    } else if (status == REPLICA_NO_LEASE) {
+        lease_over(keeper, run->node);
+    } else {
         request_again(keeper);
-    }
-}
-
-static void returned_take(struct sim_leases *leases)
-{
-    struct inbox_item *item = inbox_take(leases->inbox);
-    while (item != NULL) {
-        struct replica_operation *operation = (struct replica_operation *)item;
-        struct keeper *keeper = operation->owner;
-        item = item->next;
-        if (keeper->operation == operation) {
-            operation_returned(keeper, operation);
-        }
-        replica_operation_free(operation);
     }
 }
 
 /* ---- Requests ---- */
 
-static struct replica_operation *operation_make(const struct keeper *keeper)
-{
-    unsigned char id[COMMAND_ID_BYTES];
-    char key[KEY_BYTES];
-    struct command_op op = {.type = COMMAND_OP_PUT, .key = id, .key_len = sizeof(id)};
-    switch (keeper->step) {
-    case STEP_SET:
-        command_id_encode(keeper->lease, id);
-        op.flags = keeper->ttl_ms;
-        return replica_command_new(COMMAND_LEASE_SET, &op, 1);
-    case STEP_PUT:
-        op.key = key;
-        op.key_len = key_text(keeper, key);
-        op.lease = keeper->lease;
-        return replica_command_new(COMMAND_TXN, &op, 1);
-    case STEP_RENEW:
-        return replica_lease_new(REPLICA_LEASE_RENEW, keeper->lease);
-    case STEP_LOOK:
-        break;
-    }
-    return replica_lease_new(REPLICA_LEASE_GET, keeper->lease);
-}
-
 static void request_send(struct keeper *keeper)
 {
     struct sim_world *world = keeper->all->world;
-    keeper->node = world->nodes[keeper->believes];
-    if (!keeper->node->running || keeper->node->failed) {
+    struct sim_node *node = world->nodes[keeper->believes];
+    if (!node->running || node->failed) {
         request_again(keeper);
         return;
     }
-    struct replica_operation *operation = operation_make(keeper);
-    assert(operation != NULL);
-    operation->reply = keeper->all->inbox;
-    operation->owner = keeper;
-    keeper->operation = operation;
+    struct kv_call *call = sim_call_open(node, PATIENCE_MS, answered, keeper);
+    keeper->is_busy = true;
     keeper->sent_ms = world->now_ms;
-    keeper->due_ms = world->now_ms + PATIENCE_MS;
-    if (sim_node_submit(keeper->node, operation) != 0) {
-        replica_operation_free(operation);
-        request_again(keeper);
+    keeper->due_ms = SIM_NEVER;
+    switch (keeper->step) {
+    case STEP_SET:
+        kv_lease_grant(call, &(struct kv_grant){.id = keeper->lease, .ttl_ms = keeper->ttl_ms});
+        break;
+    case STEP_PUT:
+        kv_branch(call, &(struct kv_branch){.success = {&keeper->put, 1}},
+                  &(struct kv_branch_options){0});
+        break;
+    case STEP_RENEW:
+        kv_lease_renew(call, keeper->lease);
+        break;
+    case STEP_REVOKE:
+        keeper->safe_until_ms = 0;
+        kv_lease_revoke(call, keeper->lease);
+        break;
+    case STEP_LOOK:
+        kv_lease_look(call, keeper->lease, SIZE_MAX, false);
+        break;
     }
 }
 
 void sim_leases_turn(struct sim_leases *leases)
 {
-    returned_take(leases);
     for (size_t i = 0; i < KEEPERS; i++) {
         struct keeper *keeper = &leases->keepers[i];
-        if (keeper_rests(keeper) || keeper->due_ms > leases->world->now_ms) {
-            continue;
-        }
-        if (keeper->operation != NULL) {
-            request_again(keeper); /* It gives up */
-        } else {
+        if (!keeper_rests(keeper) && keeper->due_ms <= leases->world->now_ms) {
             request_send(keeper);
         }
     }

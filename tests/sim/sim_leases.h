@@ -1,8 +1,8 @@
-/* Clients that keep leases alive in the simulated cluster.
+/* Clients that keep leases alive in the simulated cluster, through the core in src/kv and on any node.
  *
- * Each makes a lease with a key, renews it for a while, and then lets it end. Checked are: a lease
- * does not end before its time to live has passed since the last renewal was sent; once nothing is
- * broken any more, it ends, and its key with it.
+ * Each makes a lease with a key, renews it for a while, and then revokes it or lets it end. Checked are: a lease
+ * does not end before its time to live has passed since the last renewal was sent; its key is listed while it
+ * exists; once nothing is broken any more, it ends, and its key with it.
  */
 #ifndef TIERKV_TESTS_SIM_LEASES_H
 #define TIERKV_TESTS_SIM_LEASES_H

@@ -132,8 +132,10 @@ static void change_note(struct sim_model *model, const void *key, size_t key_len
     memcpy(change.key, key, key_len);
     if (op != NULL) {
         change.value = XXH3_64bits(op->value, op->value_len) | 1;
-        memcpy(&change.number, op->value,
-               op->value_len < sizeof(change.number) ? op->value_len : sizeof(change.number));
+        change.text_len = op->value_len < sizeof(change.text) ? op->value_len : sizeof(change.text);
+        memcpy(change.text, op->value, change.text_len);
+        change.meta = key_get(model, key, key_len)->meta;
+        change.claims = key_get(model, key, key_len)->claims;
     }
     for (size_t i = model->n_changes; i > 0 && model->changes[i - 1].revision == change.revision;
          i--) {
@@ -156,6 +158,19 @@ const struct sim_model_change *sim_model_changes(const struct sim_model *model, 
     }
     *ret_n = model->n_changes - first;
     return model->changes + first;
+}
+
+const struct sim_model_change *sim_model_version(const struct sim_model *model, const void *key,
+                                                 size_t key_len, uint64_t revision)
+{
+    for (size_t i = model->n_changes; i > 0; i--) {
+        const struct sim_model_change *change = &model->changes[i - 1];
+        if (change->revision <= revision &&
+            keys_compare(change->key, change->key_len, key, key_len) == 0) {
+            return change;
+        }
+    }
+    return NULL;
 }
 
 static void key_delete(struct sim_model *model, size_t i)

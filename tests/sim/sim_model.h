@@ -13,8 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SIM_MODEL_KEY_BYTES 24
-#define SIM_MODEL_OPS_MAX   10 /* Of a transaction with a serial number */
+#define SIM_MODEL_KEY_BYTES  24
+#define SIM_MODEL_TEXT_BYTES 24
+#define SIM_MODEL_OPS_MAX    10 /* Of a transaction with a serial number */
 
 struct sim_model;
 
@@ -31,8 +32,11 @@ struct sim_model_change {
     unsigned char key[SIM_MODEL_KEY_BYTES];
     size_t key_len;
     bool deleted;
-    uint64_t value;  /* XXH3-64; 0: deleted */
-    uint64_t number; /* Its first bytes, which are a number in sim_client.c */
+    uint64_t value;                  /* XXH3-64; 0: deleted */
+    char text[SIM_MODEL_TEXT_BYTES]; /* Its first bytes. Only sim_client.c writes longer values */
+    size_t text_len;
+    struct tiers_meta meta;
+    struct tiers_claims claims;
 };
 
 /* The result of a transaction. Its author is "t" and its serial number. */
@@ -63,5 +67,8 @@ const struct sim_model_result *sim_model_result(struct sim_model *model, uint64_
 /* All changes after a revision, in the order in which they were made. Valid until the next entry. */
 const struct sim_model_change *sim_model_changes(const struct sim_model *model, uint64_t after,
                                                  size_t *ret_n);
+/* The last change of the key up to that revision, or NULL. Valid until the next entry. */
+const struct sim_model_change *sim_model_version(const struct sim_model *model, const void *key,
+                                                 size_t key_len, uint64_t revision);
 
 #endif

@@ -5,6 +5,7 @@
 #include "lib/faults/libc_faults.h"
 #include "mover/mover.h"
 #include "peer/identity.h"
+#include "sim/sim_call.h"
 #include "sim/sim_client.h"
 #include "sim/sim_counts.h"
 #include "sim/sim_fiber.h"
@@ -318,7 +319,11 @@ static int replica_open(struct sim_node *node, bool bootstrap, char *error, size
                                       .on_changes = sim_watches_changes,
                                       .on_failed = on_failed,
                                       .context = node};
+    struct tiers_position position;
+    const uint64_t history = random_below(&node->random, 6); /* None, a new one, or all */
 
+    tiers_position_applied(node->tiers, &position);
+    node->history_oldest = history == 0 ? 0 : history == 1 ? position.revision + 1 : 1;
     sim_loop_offer(&node->loop);
     sim_watches_open(node->world->watches, node);
     int rv = replica_start(&options, &node->replica, error, error_size);
@@ -375,6 +380,7 @@ void sim_node_start(struct sim_node *node, bool bootstrap)
 static void node_close(struct sim_node *node)
 {
     fetch_broke_off(node);
+    sim_calls_lose(node->world->calls, node);
     replica_stop(node->replica);
     sim_watches_close(node->world->watches, node);
     node->replica = NULL;

@@ -55,6 +55,7 @@ struct sim_node {
     unsigned lives;
     bool old; /* It runs release 0.1, and gets this one at upgrade_ms or later */
     uint64_t upgrade_ms;
+    uint64_t history_oldest; /* See sim_history.c. 0: it keeps none */
     struct tiers *tiers;
     struct replica *replica;
     struct raft_io *io;

@@ -139,6 +139,26 @@ static void a_watcher_that_gets_a_change_twice_is_found(void **unused)
     is_found(SIM_DEFECT_WATCH_REPEATS, SIM_MOOD_ANY, 100, "but it got");
 }
 
+static void pages_that_are_not_rebased_are_found(void **unused)
+{
+    is_found(SIM_DEFECT_PAGES_NOT_REBASED, SIM_MOOD_CALM, 50, "a page is not the store");
+}
+
+static void results_that_are_not_rebased_after_the_commit_are_found(void **unused)
+{
+    is_found(SIM_DEFECT_RESULTS_NOT_REBASED, SIM_MOOD_CALM, 50, "has other results");
+}
+
+static void a_compare_without_its_guard_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_READ_NOT_GUARDED, SIM_MOOD_CALM, 50, "has other results");
+}
+
+static void a_wait_from_the_wrong_revision_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_WAIT_FROM_NOW, SIM_MOOD_CALM, 50, "has missed the change");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +180,10 @@ int main(void)
         cmocka_unit_test(a_command_that_a_former_release_does_not_know_is_found),
         cmocka_unit_test(a_watcher_that_misses_a_change_is_found),
         cmocka_unit_test(a_watcher_that_gets_a_change_twice_is_found),
+        cmocka_unit_test(pages_that_are_not_rebased_are_found),
+        cmocka_unit_test(results_that_are_not_rebased_after_the_commit_are_found),
+        cmocka_unit_test(a_compare_without_its_guard_is_found),
+        cmocka_unit_test(a_wait_from_the_wrong_revision_is_found),
     };
     if (access("/dev/shm", W_OK) == 0) {
         setenv("TMPDIR", "/dev/shm", 0);

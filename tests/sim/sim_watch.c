@@ -19,7 +19,8 @@
 struct reading {
     struct reading *next;
     struct hub_reading *reading;
-    struct range_keys keys;
+    struct range_keys keys; /* A copy, since the hub's may go */
+    unsigned char from[SIM_MODEL_KEY_BYTES], to[SIM_MODEL_KEY_BYTES];
     uint64_t due_ms;
 };
 
@@ -241,16 +242,6 @@ static void hub_begins(void *context)
     begin_ask(port);
 }
 
-/* The hub's keys may go. The followers' own stay. */
-static struct range_keys keys_of(const struct sim_watches *watches, const struct range_keys *keys)
-{
-    size_t i = 0;
-    while (watches->followers[i].keys.from_len != keys->from_len) { /* They all differ in it */
-        i++;
-    }
-    return watches->followers[i].keys;
-}
-
 static void hub_reads(void *context, struct hub_reading *reading)
 {
     struct port *port = context;
@@ -259,9 +250,11 @@ static void hub_reads(void *context, struct hub_reading *reading)
     assert(new != NULL);
     *new = (struct reading){.next = port->readings,
                             .reading = reading,
-                            .keys = keys_of(watches, reading->keys),
+                            .keys = *reading->keys,
                             .due_ms = watches->world->now_ms +
                                       random_below(&watches->random, READ_MS_MAX)};
+    new->keys.from = memcpy(new->from, new->keys.from, new->keys.from_len);
+    new->keys.to = memcpy(new->to, new->keys.to, new->keys.to_len);
     port->readings = new;
     sim_count(SIM_COUNT_WATCH_READINGS);
 }
@@ -371,6 +364,11 @@ void sim_watches_turn(struct sim_watches *watches)
             port_turn(&watches->ports[i]);
         }
     }
+}
+
+struct hub *sim_watches_hub(struct sim_watches *watches, const struct sim_node *node)
+{
+    return watches->ports[node->place].hub;
 }
 
 void sim_watches_changes(void *context, const struct tiers_record *const *records, size_t n,

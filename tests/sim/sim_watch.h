@@ -19,6 +19,8 @@ void sim_watches_free(struct sim_watches *watches);
 /* Before the replica starts, and after it has stopped. */
 void sim_watches_open(struct sim_watches *watches, const struct sim_node *node);
 void sim_watches_close(struct sim_watches *watches, const struct sim_node *node);
+/* Of a node that runs. */
+struct hub *sim_watches_hub(struct sim_watches *watches, const struct sim_node *node);
 /* replica_options.on_changes; `context` is the node. */
 void sim_watches_changes(void *context, const struct tiers_record *const *records, size_t n,
                          uint64_t revision);

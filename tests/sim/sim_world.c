@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "sim/sim_client.h"
+#include "sim/sim_kv.h"
 #include "sim/sim_leases.h"
 #include "sim/sim_members.h"
 #include "sim/sim_model.h"
@@ -96,16 +97,14 @@ static void message_observed(void *context, const struct sim_message *message)
 /* Time advances with each step, so that no moment can last forever. */
 static void world_advance(struct sim_world *world)
 {
+    const uint64_t at[] = {sim_clients_due_ms(world->clients), sim_members_due_ms(world->members),
+                           sim_leases_due_ms(world->leases),   sim_txns_due_ms(world->txns),
+                           sim_kvs_due_ms(world->kvs),         sim_calls_due_ms(world->calls)};
     uint64_t due_ms = world->disturb_due_ms;
-    uint64_t clients_ms = sim_clients_due_ms(world->clients);
-    uint64_t members_ms = sim_members_due_ms(world->members);
-    uint64_t leases_ms = sim_leases_due_ms(world->leases);
-    uint64_t txns_ms = sim_txns_due_ms(world->txns);
 
-    due_ms = clients_ms < due_ms ? clients_ms : due_ms;
-    due_ms = members_ms < due_ms ? members_ms : due_ms;
-    due_ms = leases_ms < due_ms ? leases_ms : due_ms;
-    due_ms = txns_ms < due_ms ? txns_ms : due_ms;
+    for (size_t i = 0; i < sizeof(at) / sizeof(*at); i++) {
+        due_ms = at[i] < due_ms ? at[i] : due_ms;
+    }
     for (size_t i = 0; i < world->n; i++) {
         uint64_t node_ms = sim_node_due_ms(world->nodes[i]);
         due_ms = node_ms < due_ms ? node_ms : due_ms;
@@ -130,6 +129,8 @@ static void world_step(struct sim_world *world)
     sim_members_turn(world->members);
     sim_leases_turn(world->leases);
     sim_txns_turn(world->txns);
+    sim_kvs_turn(world->kvs);
+    sim_calls_turn(world->calls);
     sim_watches_turn(world->watches);
     for (size_t i = 0; i < world->n; i++) {
         if (sim_node_due_ms(world->nodes[i]) <= world->now_ms) {
@@ -280,11 +281,13 @@ static void recover(struct sim_world *world)
     sim_clients_rest(world->clients);
     sim_leases_rest(world->leases);
     sim_txns_rest(world->txns);
+    sim_kvs_rest(world->kvs);
     sim_watches_rest(world->watches);
     for (end_ms = world->now_ms + END_MS_MAX; world->now_ms < end_ms;) {
         world_step(world);
         if (sim_clients_idle(world->clients) && sim_leases_idle(world->leases) &&
-            sim_txns_idle(world->txns) && sim_watches_idle(world->watches) && agree(world)) {
+            sim_txns_idle(world->txns) && sim_kvs_idle(world->kvs) &&
+            sim_watches_idle(world->watches) && agree(world)) {
             return;
         }
     }
@@ -319,6 +322,8 @@ static void world_open(struct sim_world *world, const struct sim_story *story,
     world->leases = sim_leases_new(world);
     world->model = sim_model_new();
     world->txns = sim_txns_new(world);
+    world->calls = sim_calls_new(world);
+    world->kvs = sim_kvs_new(world);
     world->watches = sim_watches_new(world);
     for (size_t i = 0; i < world->n; i++) {
         world->nodes[i] = calloc(1, sizeof(*world->nodes[i]));
@@ -339,6 +344,8 @@ static void world_close(struct sim_world *world)
     sim_members_free(world->members);
     sim_leases_free(world->leases);
     sim_txns_free(world->txns);
+    sim_kvs_free(world->kvs);
+    sim_calls_free(world->calls);
     sim_watches_free(world->watches);
     sim_model_free(world->model);
     for (size_t i = 0; i < world->n; i++) {

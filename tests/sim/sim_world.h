@@ -35,6 +35,11 @@ enum sim_defect {
     SIM_DEFECT_VERSION_IGNORED,      /* Nodes of release 0.1 get commands that they do not know */
     SIM_DEFECT_WATCH_MISSES,         /* A watcher misses a change between history and feed */
     SIM_DEFECT_WATCH_REPEATS,        /* A watcher gets such a change twice */
+    /* In the core */
+    SIM_DEFECT_PAGES_NOT_REBASED,   /* Each page of a range stays as it was read */
+    SIM_DEFECT_RESULTS_NOT_REBASED, /* The reads of a transaction stay so after its commit */
+    SIM_DEFECT_READ_NOT_GUARDED,    /* A transaction leaves out the guard of what it has compared */
+    SIM_DEFECT_WAIT_FROM_NOW,       /* A wait begins at the node's revision, not at the client's */
     SIM_DEFECTS
 };
 
@@ -64,7 +69,9 @@ struct sim_result {
     char failure[1024];
 };
 
+struct sim_calls;
 struct sim_clients;
+struct sim_kvs;
 struct sim_leases;
 struct sim_members;
 struct sim_model;
@@ -80,7 +87,9 @@ struct sim_world {
     struct sim_node *nodes[SIM_NODES_MAX];
     size_t n;
     struct sim_checks *checks;
+    struct sim_calls *calls;
     struct sim_clients *clients;
+    struct sim_kvs *kvs;
     struct sim_leases *leases;
     struct sim_members *members;
     struct sim_model *model;

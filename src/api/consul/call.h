@@ -5,9 +5,6 @@
 #include "api/consul/query.h"
 #include "front/runner.h"
 
-/* Of the rows in an answer: see ROW_OVERHEAD_BYTES. */
-#define CONSUL_ANSWER_BYTES_MAX (96u << 20)
-
 /* As runner_new(), with a new request. The call reads at the level of the options; NULL: at the default one.
  * Returns NULL if the request was answered. */
 void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read *options,

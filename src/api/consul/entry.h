@@ -5,6 +5,9 @@
 #include "base/text.h"
 #include "kv/rows.h"
 
+/* Of the rows in an answer: see ROW_OVERHEAD_BYTES. */
+#define CONSUL_ANSWER_BYTES_MAX (96u << 20)
+
 /* Whether the key exists, and no session has ever held it. */
 static inline bool entry_is_data(const struct kv_row *row)
 {

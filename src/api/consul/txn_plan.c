@@ -5,7 +5,6 @@
  * or shown needs no guard, and is then written even if that seems to change nothing. */
 #include "api/consul/txn_plan.h"
 
-#include "api/consul/call.h"
 #include "api/consul/entry.h"
 
 #include <stdlib.h>
