@@ -452,7 +452,9 @@ static uint64_t latest_read(const struct kv_call *call)
 
     for (size_t i = 0; i < call->txn.n_reads; i++) {
         const struct kv_read *read = call->txn.reads[i];
-        latest = read->at == 0 && read->revision > latest ? read->revision : latest;
+        /* The revision of an inexact read is that of its first page. */
+        const uint64_t newest = read->is_inexact ? kv_applied(call) : read->revision;
+        latest = read->at == 0 && newest > latest ? newest : latest;
     }
     return latest != 0 ? latest : kv_applied(call);
 }
