@@ -181,14 +181,14 @@ static void answered(void *owner, const struct sim_call *run)
     struct keeper *keeper = owner;
     const struct kv_call *call = &run->call;
     const int status =
-        call->error != KV_OK ? call->cause
+        call->error == KV_REPLICA || call->error == KV_REFUSED ? call->cause
+        : call->error != KV_OK ? REPLICA_STOPPED /* Its engine has */
+
         : !call->lease.exists && (keeper->step == STEP_RENEW || keeper->step == STEP_LOOK)
             ? REPLICA_NO_LEASE
             : 0;
     keeper->is_busy = false;
-    if (call->error != KV_OK && call->error != KV_REPLICA && call->error != KV_REFUSED) {
-        request_again(keeper);                                  /* Its engine has stopped */
-    } else if (status == 0 || status == REPLICA_LEASE_EXISTS) { /* By an earlier request */
+    if (status == 0 || status == REPLICA_LEASE_EXISTS) { /* By an earlier request */
         if (status == 0 && (keeper->step == STEP_SET || keeper->step == STEP_RENEW)) {
             keeper->safe_until_ms = keeper->sent_ms + keeper->ttl_ms;
             sim_count(SIM_COUNT_LEASES_RENEWED);

@@ -86,14 +86,17 @@ static void txn_begin(bool writes)
 
     compare = (struct kv_compare){
         .target = KV_COMPARE_VALUE, .key = BYTES("k/2/v"), .value = BYTES("changed")};
-    ops[0] =
-        (struct kv_op){KV_RANGE, .range = {BYTES("k/"), BYTES("k/3"), .revision = (int64_t)past}};
-    ops[1] = (struct kv_op){
-        KV_PUT, .put = {BYTES("k/5/v"), {value + 5, strlen(value + 5)}, LEASE, .prev_kv = true}};
-    ops[2] = (struct kv_op){KV_DELETE, .delete_range = {BYTES("k/x"), .prev_kv = true}};
-    ops[3] = (struct kv_op){KV_RANGE, .range = {BYTES("k/"), BYTES("k0")}};
+    ops[0] = (struct kv_op){
+        KV_RANGE,
+        .range = {.key = BYTES("k/"), .range_end = BYTES("k/3"), .revision = (int64_t)past}};
+    ops[1] = (struct kv_op){KV_PUT, .put = {.key = BYTES("k/5/v"),
+                                            .value = {value + 5, strlen(value + 5)},
+                                            .lease = LEASE,
+                                            .prev_kv = true}};
+    ops[2] = (struct kv_op){KV_DELETE, .delete_range = {.key = BYTES("k/x"), .prev_kv = true}};
+    ops[3] = (struct kv_op){KV_RANGE, .range = {.key = BYTES("k/"), .range_end = BYTES("k0")}};
     if (!writes) {
-        ops[1] = ops[2] = (struct kv_op){KV_RANGE, .range = {BYTES("k/1/v")}};
+        ops[1] = ops[2] = (struct kv_op){KV_RANGE, .range = {.key = BYTES("k/1/v")}};
     }
     kv_branch(call, &(struct kv_branch){&compare, 1, .success = {ops, 4}},
               &(struct kv_branch_options){.txn = {.bytes_max = SIZE_MAX}});

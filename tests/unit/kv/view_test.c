@@ -104,7 +104,7 @@ static void rights_that_change_during_a_read_count_for_its_answer(void **state)
 static void a_transaction_is_not_sent_after_its_right_has_ended(void **state)
 {
     const uint64_t revision = store_fill("");
-    struct kv_op op = {KV_PUT, .put = {BYTES("a1"), BYTES("new"), .prev_kv = true}};
+    struct kv_op op = {KV_PUT, .put = {.key = BYTES("a1"), .value = BYTES("new"), .prev_kv = true}};
 
     allow("ann", RIGHT_READ | RIGHT_WRITE, "a");
     call_as("ann");

@@ -80,7 +80,7 @@ static void a_range_of_one_key_does_not_stand_in_for_that_key(void **state)
 {
     struct kv_compare compare = {KV_GREATER, KV_COMPARE_VERSION, BYTES("a"),
                                  .range_end = BYTES("a\0")};
-    struct kv_op op = {KV_PUT, .put = {BYTES("a"), .ignore_value = true}};
+    struct kv_op op = {KV_PUT, .put = {.key = BYTES("a"), .ignore_value = true}};
     const uint64_t revision = change(put("a", "kept"));
 
     call_as(NULL);
