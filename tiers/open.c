@@ -47,6 +47,10 @@
  * if that is more. */
 #define FLUSH_PAGES_BYTES_FREE (16ull << 20)
 #define FLUSH_PAGES_BYTES_MAX  (64ull << 20)
+
+/* Cold records under way take at most this part of hot_bytes, however many readers there are. */
+#define READ_BYTES_SHARE 8
+#define READ_BYTES_LEAST (8ull << 20)
 #define FLUSH_PAGES_DIVISOR    32
 /* One read in twenty may reach the cold tier. */
 #define COLD_READ_PERMILLE_DEFAULT 50
@@ -200,11 +204,13 @@ static int cold_tier_open(struct tiers *tiers, char *error_text, size_t error_te
             known[i] = (struct cold_known){.id = segments[i].id, .bytes = segments[i].bytes};
         }
         uint32_t depth = tiers->options.read_depth_max;
+        uint64_t read_bytes = tiers->options.hot_bytes / READ_BYTES_SHARE;
         struct cold_options options = {
             .directory = tiers->options.cold_dir,
             .segment_bytes = tiers->options.cold_segment_bytes,
             .direct_io = tiers->options.direct_io,
             .read_depth = depth < DISK_DEPTH_MAX ? depth : DISK_DEPTH_MAX,
+            .read_bytes = read_bytes > READ_BYTES_LEAST ? read_bytes : READ_BYTES_LEAST,
             .read_queue =
                 READER_RANGE_DEPTH + (depth > DISK_DEPTH_MAX ? depth - DISK_DEPTH_MAX : 0)};
         error = cold_open(&options, known, n, warm_segment_next_id(tiers->warm), &tiers->cold,

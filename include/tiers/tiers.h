@@ -394,9 +394,10 @@ struct tiers_read {
  *   TIERS_PENDING     `read->done` will run inside a later tiers_reader_complete of this reader
  *   TIERS_BUSY        try again after another read has completed, or at once if none is in progress
  *
- * TIERS_BUSY has one of these causes: read_depth_max reads are in progress; their cold values take
- * 64 MiB; or the record was moved again and again during the look-up. `done` may get this status
- * too. Other errors have the meaning of their message. */
+ * TIERS_BUSY has one of these causes: read_depth_max reads are in progress; the cold values of all
+ * readers take an eighth of hot_bytes, or 8 MiB if that is more; or the record was moved again and
+ * again during the look-up. `done` may get this status too. Other errors have the meaning of their
+ * message. */
 int tiers_reader_get(struct tiers_reader *reader, enum tiers_space space, const void *key,
                      size_t key_len, struct tiers_read *read,
                      const struct tiers_record **ret_record);

@@ -281,7 +281,7 @@ static bool largest_list_is_served(void)
     return is_served;
 }
 
-static void expect_survival(const char *loops)
+static void expect_survival(const char *loops, const char *warm_bytes)
 {
     char etcd_listen[64];
     struct rlimit files;
@@ -297,7 +297,7 @@ static void expect_survival(const char *loops)
     snprintf(load.etcd_address, sizeof(load.etcd_address), "127.0.0.1:%u", port_free());
     snprintf(etcd_listen, sizeof(etcd_listen), "--etcd-listen=%s", load.etcd_address);
     struct cluster *cluster =
-        cluster_new(1, (const char *const[]){loops, etcd_listen, "--memory-bytes=256MiB", NULL});
+        cluster_new(1, (const char *const[]){loops, warm_bytes, etcd_listen, "--memory-bytes=256MiB", NULL});
     memory_group_enter();
     cluster_node_start(cluster, 0);
     memory_group_leave();
@@ -326,12 +326,13 @@ static void expect_survival(const char *loops)
 
 static void no_mix_gets_a_node_with_2_loops_killed(void **state)
 {
-    expect_survival("--http-loops=2");
+    expect_survival("--http-loops=2", "--warm-bytes=1GiB");
 }
 
+/* Most of its values are cold. */
 static void no_mix_gets_a_node_with_16_loops_killed(void **state)
 {
-    expect_survival("--http-loops=16");
+    expect_survival("--http-loops=16", "--warm-bytes=8MiB");
 }
 
 static int load_make(void **state)

@@ -171,6 +171,7 @@ int cold_open(const struct cold_options *options, const struct cold_known *known
     cold->segment_bytes = options->segment_bytes;
     cold->read_depth = options->read_depth;
     cold->read_queue = options->read_queue;
+    cold->read_bytes_max = options->read_bytes != 0 ? options->read_bytes : UINT64_MAX;
     cold->active_fd = -1;
     cold->next_id = next_id == 0 ? 1 : next_id;
     for (size_t i = 0; i < n_known; i++) {

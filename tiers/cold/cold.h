@@ -35,6 +35,7 @@ struct cold_options {
     bool direct_io;         /* Use O_DIRECT where the file system allows it */
     uint32_t read_depth;    /* Reads under way at the disk, per cold_reader */
     uint32_t read_queue;    /* Further reads that may wait */
+    uint64_t read_bytes;    /* Of the records under way, for all readers together. 0: no limit */
 };
 
 /* A segment that the index knows. cold_open deletes other segment files: a crash left them behind.
@@ -190,7 +191,8 @@ void cold_reader_close(struct cold_reader *reader);
  * flush, reap or wait, sorted by place, neighbours together. event_fd becomes readable when a read
  * has completed. The key is borrowed until `done`.
  *
- * TIERS_BUSY: read_depth and read_queue are exhausted, or 64 MiB of records are under way.
+ * TIERS_BUSY: read_depth and read_queue are exhausted, or read_bytes; the latter never stops a
+ * reader that has nothing under way.
  * TIERS_STALE: compaction has deleted the segment; look the key up again. TIERS_CORRUPT: the
  * location is impossible. TIERS_STOPPED: the reader is being closed. TIERS_NO_MEMORY (memory or
  * descriptors), TIERS_ACCESS, TIERS_IO. */

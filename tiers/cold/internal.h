@@ -54,6 +54,8 @@ struct cold {
     uint64_t segment_bytes;
     uint32_t read_depth;
     uint32_t read_queue;
+    uint64_t read_bytes_max;
+    _Atomic uint64_t read_bytes; /* Any thread */
 
     struct cold_dictionaries dictionaries; /* Any thread */
 

@@ -23,9 +23,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Limit for all records under way together. A single record may exceed it. */
-#define READER_BYTES_MAX (64u << 20)
-
 /* Each fetch keeps a buffer of this size. A larger record gets its own. */
 #define FETCH_BYTES (16u << 10)
 
@@ -60,7 +57,6 @@ struct cold_reader {
     struct cold_codec *codec;
     size_t n_requests_max;
     size_t n_requests; /* Queued and under way */
-    uint64_t bytes;    /* Of their records */
     unsigned finished; /* Requests ever finished; may wrap */
     bool delivering;   /* Inside `done` */
     bool closing;
@@ -201,7 +197,7 @@ static void request_finish(struct cold_request *request, int status, const struc
     struct cold_reader *reader = request->reader;
     cold_files_release(&reader->cold->files, request->file);
     reader->n_requests--;
-    reader->bytes -= request->length;
+    atomic_fetch_sub_explicit(&reader->cold->read_bytes, request->length, memory_order_relaxed);
     reader->finished++;
 
     reader->delivering = true;
@@ -404,7 +400,9 @@ static bool location_possible(const struct cold_location *location, uint64_t fil
 /* Checks the limit on bytes under way. Gives a large record its own buffer. */
 static int request_reserve(const struct cold_reader *reader, struct cold_request *request)
 {
-    if (reader->n_requests > 0 && reader->bytes + request->length > READER_BYTES_MAX) {
+    const struct cold *cold = reader->cold;
+    const uint64_t bytes = atomic_load_explicit(&cold->read_bytes, memory_order_relaxed);
+    if (reader->n_requests > 0 && bytes + request->length > cold->read_bytes_max) {
         return TIERS_BUSY;
     }
     request->alone = request->length > FETCH_BYTES;
@@ -459,7 +457,7 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
     request->done = done;
     request->owner = owner;
     reader->n_requests++;
-    reader->bytes += request->length;
+    atomic_fetch_add_explicit(&reader->cold->read_bytes, request->length, memory_order_relaxed);
     cold_read_queue_add(&reader->queue, request);
     if (!reader->delivering && (reader->n_fetches_busy < EAGER_FETCHES ||
                                 cold_read_queue_count(&reader->queue) >= BATCH_REQUESTS)) {

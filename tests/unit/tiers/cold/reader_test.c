@@ -224,6 +224,8 @@ static void the_bytes_under_way_are_bounded(void **state)
 {
     struct fixture *f = *state;
     struct sample sample;
+    f->options.read_bytes = 4 * TIERS_VALUE_BYTES_MAX;
+    fixture_reopen(f);
     sample_make(&sample, &f->random, 5, TIERS_VALUE_BYTES_MAX);
     random_fill(&f->random, sample.value, sample.value_len);
     append(f, &sample);
@@ -234,9 +236,15 @@ static void the_bytes_under_way_are_bounded(void **state)
         assert_int_equal(submit(reader, &sample, &answers[i]), 0);
     }
     assert_int_equal(submit(reader, &sample, &answers[3]), TIERS_BUSY);
+    /* The limit is for all readers, but lets each of them go on. */
+    struct cold_reader *other = reader_open(f);
+    assert_int_equal(submit(other, &sample, &answers[3]), 0);
+    assert_int_equal(submit(other, &sample, &answers[4]), TIERS_BUSY);
+    assert_int_equal(cold_reader_wait(other), 1);
+    cold_reader_close(other);
     while (cold_reader_wait(reader) > 0) {
     }
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < 4; i++) {
         assert_true(answers[i].equal);
     }
     assert_int_equal(read_status(reader, &sample), 0);
