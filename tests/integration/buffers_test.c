@@ -195,7 +195,7 @@ static void sigterm_waits_for_a_body_that_is_under_way(void **state)
     cluster_stop(cluster);
 }
 
-static void an_etcd_write_whose_answer_has_no_room_is_not_called_refused(void **state)
+static void an_etcd_write_whose_answer_has_no_room_changes_nothing(void **state)
 {
     static const char *const flags[] = {"--http-loops=1",
                                         "--buffers-bytes-max=1MiB",
@@ -227,8 +227,8 @@ static void an_etcd_write_whose_answer_has_no_room_is_not_called_refused(void **
             .path = "/v3/kv/deleterange",
             .body = "{\"key\":\"YQ==\",\"range_end\":\"Yg==\",\"prev_kv\":true}"});
     }
-    assert_int_equal(http_get_status(address, "/key/a0"), 404);
-    assert_int_equal(status, 503);
+    assert_int_equal(http_get_status(address, "/key/a0"), 200);
+    assert_int_equal(status, 429);
     close(fd);
     cluster_stop(cluster);
 }
@@ -241,7 +241,7 @@ int main(void)
         TEST(a_body_that_comes_too_slowly_is_cut_and_a_slow_one_is_not),
         TEST(bodies_over_the_budget_cost_the_connection_that_holds_the_most),
         TEST(whoever_takes_nothing_makes_room_for_those_who_do),
-        TEST(an_etcd_write_whose_answer_has_no_room_is_not_called_refused),
+        TEST(an_etcd_write_whose_answer_has_no_room_changes_nothing),
         TEST(sigterm_waits_for_a_body_that_is_under_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
