@@ -13,9 +13,9 @@
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
 #include "base/utf8.h"
-#include "http/json_stream.h"
 #include "http/query.h"
 #include "http/respond.h"
+#include "json/stream.h"
 #include "json/writer.h"
 
 #include <assert.h>

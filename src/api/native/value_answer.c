@@ -18,9 +18,9 @@
 #include "api/native/access_check.h"
 #include "base/metrics.h"
 #include "front/buffers.h"
-#include "http/json_stream.h"
 #include "http/preferences.h"
 #include "http/respond.h"
+#include "json/stream.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /* JSON texts, held against a writer that goes byte by byte, and against jansson as their reader. */
 #include "json/text.h"
 
-#include "http/json_stream.h"
 #include "json/blocks.h"
+#include "json/stream.h"
 
 #include "lib/random.h"
 #include "lib/test.h"

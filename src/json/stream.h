@@ -1,8 +1,8 @@
 /* Makes JSON of a value between two given texts, in parts of any size. So memory holds only the part
  * that the client takes next. A value that is not UTF-8 cannot stand in JSON, and is written in
  * base64. No I/O. */
-#ifndef TIERKV_HTTP_JSON_STREAM_H
-#define TIERKV_HTTP_JSON_STREAM_H
+#ifndef TIERKV_JSON_STREAM_H
+#define TIERKV_JSON_STREAM_H
 
 #include "json/text.h"
 

@@ -1,7 +1,7 @@
-/* See json_stream.h. Writes as much of the value as certainly fits straight into the caller's
+/* See stream.h. Writes as much of the value as certainly fits straight into the caller's
  * buffer. If little room is left, it makes the next part in a buffer of its own and copies from
  * there. */
-#include "http/json_stream.h"
+#include "json/stream.h"
 
 #include "common/base64.h"
 
