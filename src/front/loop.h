@@ -120,7 +120,8 @@ struct loop {
         size_t n;
     } lingering;      /* For linger.c */
     size_t n_waiting; /* Unfinished operations and disk reads, also of vanished requests */
-    struct request *waiting_oldest; /* Waiting requests by age, for the timeout */
+    struct request *busy_first, *busy_last; /* Reads for which the engine had no room */
+    struct request *waiting_oldest;         /* Waiting requests by age, for the timeout */
     struct request *waiting_newest;
     uint64_t look_us; /* When to look next whether their clients are there */
     struct replica_operation *outgoing_first, *outgoing_last; /* Submitted in this round */

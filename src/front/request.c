@@ -380,6 +380,25 @@ static void read_trace(const struct request *request, int status, const struct t
     }
 }
 
+static void busy_add(struct request *request)
+{
+    struct loop *loop = request->loop;
+
+    request_hold(request);
+    request->next = NULL;
+    *(loop->busy_first != NULL ? &loop->busy_last->next : &loop->busy_first) = request;
+    loop->busy_last = request;
+}
+
+static void read_end(struct request *request, int status, const struct tiers_record *record)
+{
+    if (status == TIERS_BUSY && !request->takes_busy) {
+        busy_add(request);
+    } else {
+        request->read_replied(request, status, record);
+    }
+}
+
 static void read_done(struct tiers_read *read, int status, const struct tiers_record *record)
 {
     struct request *request = read->owner;
@@ -393,7 +412,7 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
         if (request->loop->trace != NULL) {
             read_trace(request, status, record);
         }
-        request->read_replied(request, status, record);
+        read_end(request, status, record);
     } else if (record != NULL) {
         tiers_record_release(record);
     }
@@ -434,7 +453,24 @@ void request_read(struct request *request)
     if (status == TIERS_PENDING) {
         began_reading(request);
     } else {
-        request->read_replied(request, status, record);
+        read_end(request, status, record);
+    }
+}
+
+void request_busy_retry(struct loop *loop)
+{
+    for (struct request *request; (request = loop->busy_first) != NULL; request_let_go(request)) {
+        const struct tiers_record *record = NULL;
+        const int status = request->waits ? read_start(request, &record) : 0;
+        if (status == TIERS_BUSY) {
+            return;
+        }
+        loop->busy_first = request->next;
+        if (status == TIERS_PENDING) {
+            began_reading(request);
+        } else if (request->waits) {
+            request->read_replied(request, status, record);
+        }
     }
 }
 
@@ -446,7 +482,9 @@ int request_get(struct loop *loop, const char *key, size_t key_len,
     }
     loop->spare->key = key;
     loop->spare->key_len = key_len;
-    return read_start(loop->spare, ret_record);
+    const int status = read_start(loop->spare, ret_record);
+    loop->spare->reading = status == TIERS_PENDING;
+    return status == TIERS_BUSY ? TIERS_PENDING : status;
 }
 
 /* So a read that needs no disk is answered even if too many requests wait. */
@@ -455,14 +493,21 @@ struct request *request_get_wait(struct loop *loop, void (*refused)(struct reque
     struct request *request = loop->spare;
 
     if (is_full(loop)) {
-        tiers_reader_cancel(loop->reader, &request->read);
+        if (request->reading) {
+            tiers_reader_cancel(loop->reader, &request->read);
+            request->reading = false;
+        }
         metrics_add(METRIC_REFUSED_BUSY, 1);
         return NULL;
     }
     loop->spare = NULL;
     request->refused = refused;
     request_begin(request);
-    began_reading(request);
+    if (request->reading) {
+        began_reading(request);
+    } else {
+        busy_add(request);
+    }
     return request;
 }
 

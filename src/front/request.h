@@ -36,12 +36,13 @@ struct request {
     unsigned references;
     bool listed;
     bool reading;       /* `read` has not finished */
+    bool takes_busy;    /* `read_replied` gets TIERS_BUSY; otherwise the read waits for its turn */
     bool outcome_known; /* After a timeout it is certain that nothing was applied */
     bool no_timeout;    /* The replica has its own timeout for this request */
     uint64_t began_us;
     uint64_t read_us;              /* When `read` began to wait */
     struct request *older, *newer; /* In the list of waiting requests */
-    struct request *next;          /* In a batch of consistent reads */
+    struct request *next;          /* In a batch of consistent reads, or among the busy ones */
     struct tiers_read read;
     void (*replied)(struct request *request, const struct replica_operation *operation);
     void *lent;      /* From malloc, for an operation that borrows it. Freed with the request */
@@ -104,6 +105,8 @@ void request_let_go(struct request *request);
 
 /* ---- Called by the loop ---- */
 void request_replies(struct loop *loop);
+/* Begins the reads that the engine has refused, in their order, while it takes them. */
+void request_busy_retry(struct loop *loop);
 void request_consistent_flush(struct loop *loop);
 /* Submits the operations of this round. */
 void request_outgoing_flush(struct loop *loop);

@@ -122,10 +122,6 @@ static void got(struct request *request, int status, const struct tiers_record *
 {
     struct runner *runner = request->runner;
 
-    if (status == TIERS_BUSY && !runner->call.fetch.tolerates_damage) {
-        runner_queue(runner, &runner->loop->runners->gets);
-        return;
-    }
     runner->call.status = status;
     runner->call.record = status == 0 ? record : NULL;
     runner->replied = true;
@@ -141,6 +137,7 @@ static bool get(struct runner *runner)
     request->key = runner->call.key.at;
     request->key_len = runner->call.key.n;
     request->read_replied = got;
+    request->takes_busy = runner->call.fetch.tolerates_damage;
     runner->replied = false;
     runner->going = true;
     request_read(request);
@@ -385,9 +382,11 @@ void runners_prepare(struct loop *loop)
     }
 }
 
-static bool any_waits(const struct runners *runners)
+static bool any_waits(const struct loop *loop)
 {
-    return runners->gets.next != &runners->gets || runners->pages.next != &runners->pages ||
+    const struct runners *runners = loop->runners;
+
+    return loop->busy_first != NULL || runners->pages.next != &runners->pages ||
            runners->room.next != &runners->room;
 }
 
@@ -398,7 +397,7 @@ int runners_sleep_ms(const struct loop *loop, int ms)
     if (runners->ready.next != &runners->ready || runners->asking.next != &runners->asking) {
         return 0;
     }
-    return any_waits(runners) && ms > LOOK_MS ? LOOK_MS : ms;
+    return any_waits(loop) && ms > LOOK_MS ? LOOK_MS : ms;
 }
 
 void runners_turn(struct loop *loop)
@@ -413,7 +412,7 @@ void runners_turn(struct loop *loop)
     }
     queue_serve(&runners->asking, ask_again, false);
     queue_serve(&runners->ready, is_ready, false);
-    queue_serve(&runners->gets, get, true);
+    request_busy_retry(loop);
     queue_serve(&runners->pages, page_read, true);
     const uint64_t now = clock_now_ms();
     if (now - runners->room_ms >= LOOK_MS) {
@@ -433,7 +432,6 @@ bool runners_open(struct loop *loop)
     }
     h2o_linklist_init_anchor(&runners->ready);
     h2o_linklist_init_anchor(&runners->asking);
-    h2o_linklist_init_anchor(&runners->gets);
     h2o_linklist_init_anchor(&runners->pages);
     h2o_linklist_init_anchor(&runners->room);
     h2o_linklist_init_anchor(&runners->kept);
@@ -444,6 +442,7 @@ bool runners_open(struct loop *loop)
 void runners_close(struct loop *loop)
 {
     if (loop->runners != NULL) {
+        request_busy_retry(loop); /* None of them waits any more */
         shared_ranges_trim(loop, true);
         free(loop->runners);
         loop->runners = NULL;

@@ -6,6 +6,7 @@
 #include "lib/etcd_ask.h"
 #include "lib/load.h"
 #include "lib/port.h"
+#include "lib/random.h"
 #include "lib/rights.h"
 #include "lib/wait.h"
 #include "lib/wire.h"
@@ -439,6 +440,42 @@ static void a_crowd_lists_different_folders(void **state)
     }
     for (enum api api = 0; api < FORMS; api++) {
         crowd_lists(api, 0, CROWD, native("PUT", "/key/other", ""));
+    }
+    cluster_stop(consul_cluster);
+}
+
+static void a_crowd_waits_for_a_disk_that_takes_one_read_at_a_time(void **state)
+{
+    static const char *const flags[] = {"--http-loops=1", "--hot-bytes=1MiB", "--warm-bytes=1MiB",
+                                        "--disk-reads-in-flight-max=1", NULL};
+    static const char *const paths[][2] = {
+        {"/key", "raw=true"}, {"/key", "level=consistent"}, {"/v1/kv", "raw"}};
+    static char value[30000];
+    struct random random = random_new();
+
+    nodes_start(1, flags);
+    for (size_t i = 0; i < CROWD; i++) {
+        random_fill(&random, value, sizeof(value));
+        WAIT_UNTIL(http_status((struct http_request){.method = "PUT",
+                                                     .address = consul_address(),
+                                                     .path = text("/key/%zu", i),
+                                                     .body = value,
+                                                     .body_len = sizeof(value)}) == 200);
+    }
+    WAIT_UNTIL(metric("tierkv_tiers_cold_bytes") > CROWD / 2 * sizeof(value));
+    for (size_t i = 0; i < CROWD; i++) {
+        calls[i] = call_open(NATIVE, 0, NULL);
+    }
+    node_hold();
+    for (size_t i = 0; i < CROWD; i++) {
+        http_send(&calls[i], "GET", text("%s/%zu?%s", paths[i % 3][0], i, paths[i % 3][1]), "");
+    }
+    node_release();
+    for (size_t i = 0; i < CROWD; i++) {
+        char status[sizeof("HTTP/1.1 200")] = "";
+        assert_true(recv(calls[i].fd, status, sizeof(status) - 1, MSG_WAITALL) > 0);
+        assert_string_equal(status, "HTTP/1.1 200");
+        close(calls[i].fd);
     }
     cluster_stop(consul_cluster);
 }
@@ -931,6 +968,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         STORY(a_crowd_lists_one_folder),
         STORY(a_crowd_lists_different_folders),
+        STORY(a_crowd_waits_for_a_disk_that_takes_one_read_at_a_time),
         STORY(one_write_answers_a_thousand_blocking_queries),
         STORY(a_lone_large_list_arrives_whole_with_16_loops),
         STORY(a_crowd_shares_one_reading),
