@@ -303,6 +303,9 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     struct current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
     if (error == 0 && old.exists) {
+        if (space == TIERS_SPACE_USER) {
+            atomic_store(&tiers->deletion, tiers->applying.revision);
+        }
         error =
             record_apply(tiers, hash, record_tombstone_new(space, key, key_len, revision), &old);
     }
@@ -418,6 +421,11 @@ void tiers_position_durable(struct tiers *tiers, struct tiers_position *ret_posi
     pthread_mutex_lock(&tiers->position_mutex);
     *ret_position = tiers->durable;
     pthread_mutex_unlock(&tiers->position_mutex);
+}
+
+uint64_t tiers_revision_deleted(const struct tiers *tiers)
+{
+    return atomic_load(&tiers->deletion);
 }
 
 int tiers_flush(struct tiers *tiers)

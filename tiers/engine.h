@@ -107,6 +107,8 @@ struct tiers {
     void (*changed)(void *context, const struct tiers_record *record);
     void *changed_context;
 
+    _Atomic uint64_t deletion; /* See tiers_revision_deleted */
+
     pthread_mutex_t position_mutex;
     struct tiers_position applied;
     struct tiers_position durable;

@@ -350,6 +350,11 @@ struct tiers_position {
 void tiers_position_applied(struct tiers *tiers, struct tiers_position *ret_position);
 void tiers_position_durable(struct tiers *tiers, struct tiers_position *ret_position);
 
+/* The revision of the last deletion in the user space since tiers_open, also in a group that is
+ * still open; 0: none. A key that a read has just missed was absent at every revision from this one
+ * up to the one applied before the read. Any thread. */
+uint64_t tiers_revision_deleted(const struct tiers *tiers);
+
 /* Makes all changes applied before the call durable, and waits for that. Any thread, but not inside
  * a group. */
 int tiers_flush(struct tiers *tiers);

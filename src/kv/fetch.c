@@ -339,14 +339,15 @@ static enum kv_step page_taken(struct kv_call *call)
 
 /* ---- The beginning ---- */
 
-/* Only a page has an exact revision for an absent key. */
+/* An absent key may have been deleted after the revision noted before. Only a page then has an exact one. */
 static enum kv_step key_found(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
     const struct tiers_record *record = call->record;
 
     if (record == NULL) {
-        return fetch->wants_absence && fetch->at == 0 && !fetch->is_unreadable
+        return fetch->wants_absence && fetch->at == 0 && !fetch->is_unreadable &&
+                       tiers_revision_deleted(call->tiers) > fetch->present
                    ? rows_continue(call)
                    : fetch_end(call, fetch->is_lost);
     }
