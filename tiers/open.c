@@ -49,9 +49,9 @@
 #define FLUSH_PAGES_BYTES_MAX  (64ull << 20)
 
 /* Cold records under way take at most this part of hot_bytes, however many readers there are. */
-#define READ_BYTES_SHARE 8
-#define READ_BYTES_LEAST (8ull << 20)
-#define FLUSH_PAGES_DIVISOR    32
+#define READ_BYTES_SHARE    8
+#define READ_BYTES_LEAST    (8ull << 20)
+#define FLUSH_PAGES_DIVISOR 32
 /* One read in twenty may reach the cold tier. */
 #define COLD_READ_PERMILLE_DEFAULT 50
 #define POLICY_DEFAULT             "lru"

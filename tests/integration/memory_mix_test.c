@@ -296,8 +296,8 @@ static void expect_survival(const char *loops, const char *warm_bytes)
     }
     snprintf(load.etcd_address, sizeof(load.etcd_address), "127.0.0.1:%u", port_free());
     snprintf(etcd_listen, sizeof(etcd_listen), "--etcd-listen=%s", load.etcd_address);
-    struct cluster *cluster =
-        cluster_new(1, (const char *const[]){loops, warm_bytes, etcd_listen, "--memory-bytes=256MiB", NULL});
+    struct cluster *cluster = cluster_new(
+        1, (const char *const[]){loops, warm_bytes, etcd_listen, "--memory-bytes=256MiB", NULL});
     memory_group_enter();
     cluster_node_start(cluster, 0);
     memory_group_leave();
