@@ -4,6 +4,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* It is not worth a call to give back less. */
+#define SLACK_BYTES 128
+
 struct blob *blob_new(struct account *account)
 {
     struct blob *blob = malloc(sizeof(*blob));
@@ -14,6 +17,20 @@ struct blob *blob_new(struct account *account)
     return blob;
 }
 
+/* With room for one more. NULL: out of memory. */
+static struct blob_part *parts_grow(struct blob *blob)
+{
+    if (blob->n_parts == 0) {
+        return &blob->only;
+    }
+    struct blob_part *parts =
+        realloc(blob->n_parts > 1 ? blob->parts : NULL, (blob->n_parts + 1) * sizeof(*parts));
+    if (parts != NULL) {
+        parts[0] = blob->only;
+    }
+    return parts;
+}
+
 bool blob_add(struct blob *blob, struct text *text)
 {
     const struct text taken = *text;
@@ -22,12 +39,12 @@ bool blob_add(struct blob *blob, struct text *text)
     assert(blob->account != NULL);
     *text = (struct text){0};
     if (taken.failed || taken.n == 0 || !account_reserve(blob->account, taken.n) ||
-        (parts = realloc(blob->parts, (blob->n_parts + 1) * sizeof(*parts))) == NULL) {
+        (parts = parts_grow(blob)) == NULL) {
         free(taken.bytes);
         return !taken.failed && taken.n == 0;
     }
     (void)account_take(blob->account, taken.n);
-    char *fitted = realloc(taken.bytes, taken.n);
+    char *fitted = taken.capacity - taken.n > SLACK_BYTES ? realloc(taken.bytes, taken.n) : NULL;
     blob->parts = parts;
     parts[blob->n_parts++] = (struct blob_part){fitted != NULL ? fitted : taken.bytes, taken.n};
     blob->bytes += taken.n;
@@ -60,6 +77,8 @@ void blob_release(struct blob *blob)
     } else if (blob->budget != NULL) {
         budget_give(blob->budget, blob->bytes);
     }
-    free(blob->parts);
+    if (blob->n_parts > 1) {
+        free(blob->parts);
+    }
     free(blob);
 }

@@ -20,6 +20,7 @@ struct blob {
     size_t bytes; /* Of all parts */
 
     /* For blob.c */
+    struct blob_part only; /* `parts`, while there is one */
     size_t references;
     struct account *account; /* NULL: it is complete */
     struct budget *budget;

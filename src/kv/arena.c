@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_BYTES_MIN 2048
+/* With its head, the smallest block is 1 KiB. Most requests need no second one. */
+#define BLOCK_BYTES_MIN 1008
 #define BLOCK_BYTES_MAX (256u << 10)
 
 struct arena_block {

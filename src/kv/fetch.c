@@ -269,7 +269,9 @@ static bool row_add(struct kv_call *call, struct kv_row row)
     }
     row.value.n = fetch->values ? row.value.n : 0;
     fetch->bytes += row.key.n + row.value.n;
-    return row_keep(&call->read, &row) && kv_rows_add(&call->work, rows, row);
+    /* A single key needs no block of its own. */
+    return row_keep(fetch->span.single ? &call->work : &call->read, &row) &&
+           kv_rows_add(&call->work, rows, row);
 }
 
 /* Goes on behind the page, behind all keys for which the last row stands, or with the next part. */
