@@ -44,9 +44,11 @@ bool blob_add(struct blob *blob, struct text *text)
         return !taken.failed && taken.n == 0;
     }
     (void)account_take(blob->account, taken.n);
-    char *fitted = taken.capacity - taken.n > SLACK_BYTES ? realloc(taken.bytes, taken.n) : NULL;
+    struct blob_part *part = &parts[blob->n_parts++];
     blob->parts = parts;
-    parts[blob->n_parts++] = (struct blob_part){fitted != NULL ? fitted : taken.bytes, taken.n};
+    part->n = taken.n;
+    part->bytes = taken.capacity - taken.n > SLACK_BYTES ? realloc(taken.bytes, taken.n) : NULL;
+    part->bytes = part->bytes != NULL ? part->bytes : taken.bytes;
     blob->bytes += taken.n;
     return true;
 }

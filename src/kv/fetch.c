@@ -204,9 +204,12 @@ static enum kv_step rows_end(struct kv_call *call)
     struct fetch *fetch = &call->fetch;
     struct kv_rows *rows = &fetch->rows;
 
-    fetch->next = rows->n > fetch->keep ? rows->rows[fetch->keep].key
-                  : fetch->rest.empty   ? (struct kv_bytes){0}
-                                        : fetch->rest.from;
+    fetch->next = (struct kv_bytes){0};
+    if (rows->n > fetch->keep) {
+        fetch->next = rows->rows[fetch->keep].key;
+    } else if (!fetch->rest.empty) {
+        fetch->next = fetch->rest.from;
+    }
     fetch->count = rows->n;
     rows->n = rows->n < fetch->keep ? rows->n : fetch->keep;
     if (fetch->counts) {

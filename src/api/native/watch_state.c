@@ -143,13 +143,11 @@ struct kv_range watch_state_range(const struct range_keys *keys)
     if (subscriber_scope(keys).shape == SCOPE_ONE) {
         return (struct kv_range){.key = from};
     }
-    return keys->from_len == 0
-               ? (struct kv_range){.is_prefix = true}
-               : (struct kv_range){.key = from,
-                                   .range_end =
-                                       keys->to_len > 0
-                                           ? (struct kv_bytes){(const char *)keys->to, keys->to_len}
-                                           : (struct kv_bytes){"", 1}};
+    if (from.n == 0) {
+        return (struct kv_range){.is_prefix = true};
+    }
+    const struct kv_bytes to = {(const char *)keys->to, keys->to_len}, open = {"", 1};
+    return (struct kv_range){.key = from, .range_end = to.n > 0 ? to : open};
 }
 
 void watch_state_next(struct watch_state *state, size_t keys_max, size_t bytes_max)
