@@ -34,6 +34,7 @@ static int change_copy(const struct archive_change *found, struct history_change
                                           .value = memory + found->key_len,
                                           .value_len = op->value_len,
                                           .deleted = op->type == COMMAND_OP_DELETE,
+                                          .is_repeated = found->entry.is_repeated,
                                           .revision = found->revision,
                                           .number = found->entry.number,
                                           .created = found->entry.put.created,
@@ -172,8 +173,10 @@ static int existence_find(struct archive *archive, struct history_changes *chang
     int error = 0;
     for (size_t i = 0; i < changes->n && error == 0; i++) {
         struct history_change *change = &changes->changes[i];
-        change->existed = !change->deleted && change->created != change->revision;
-        if (!change->existed) {
+        const bool is_made = !change->deleted && change->created == change->revision;
+        change->existed = !is_made;
+        if (change->is_repeated &&
+            (is_made || change->deleted)) { /* A look-up reads another entry */
             change->existed = change->deleted && changes->oldest > 1;
             error = archive_versions(archive, change->key, change->key_len, change->revision,
                                      existence_take, &change->existed);

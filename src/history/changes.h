@@ -11,6 +11,7 @@ struct history_change {
     /* If it was asked: the key was there before this revision. A command may have changed it twice, and only the
      * last change is told. Without an earlier version, the history assumes that there was just one */
     bool existed;
+    bool is_repeated; /* See entry_change */
     uint64_t revision;
     size_t number;             /* Of the operation that made it, in its command */
     uint64_t created, version; /* 0: not known */

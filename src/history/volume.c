@@ -265,7 +265,7 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
         .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},
         .time_ms = command.time_ms};
     (void)command_signature_read(&command, &ret_change->signature);
-    size_t before = number;
+    size_t before = number, n_naming = 0;
     for (size_t i = 0; i < command.n_ops; i++) { /* The last operation on a key counts */
         struct command_op op;
         command_view_next(&command, &op);
@@ -279,11 +279,14 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
             number = before + i;
             found = true;
             gone = false;
-        } else if (deleted && !gone && op_deletes(&op, row)) {
-            ret_change->number = i;
+            n_naming++;
+        } else if (op_deletes(&op, row)) {
+            ret_change->number = deleted && !gone ? i : ret_change->number;
             gone = true;
+            n_naming++;
         }
     }
+    ret_change->is_repeated = n_naming > 1;
     if (!found) {
         return -EBADMSG;
     }

@@ -59,6 +59,7 @@ struct entry_change {
     struct command_op op; /* A put, a lock, an unlock, or a delete */
     size_t
         number; /* Of that operation in its command; 0 if the end of a lease has deleted the key */
+    bool is_repeated; /* Other operations of the command name the key, too */
     uint64_t time_ms;
     const void *author; /* author_len 0: not known */
     size_t author_len;
