@@ -222,7 +222,7 @@ static void allocator_tighten(void)
     }
     (void)control("arenas.dirty_decay_ms", NULL, NULL, &at_once, sizeof(at_once));
     for (int i = 0; i < ARENAS; i++) { /* It fails for an arena that is not made yet */
-        char name[32];
+        char name[48];
         snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
         (void)control(name, NULL, NULL, &at_once, sizeof(at_once));
     }

@@ -10,10 +10,14 @@
 #define STEP_BYTES (16u << 10)
 /* A request does not know its size. It begins again at most a few times if it asks for so much more. */
 #define GROWTH 4
+/* A small request uses at most so much, and at most this part of the budget. */
+#define SMALL_BYTES (256u << 10)
+#define SMALL_PART  64
 
 struct budget {
     size_t bytes_max;
     _Atomic size_t used;
+    _Atomic size_t borrowed;
     _Atomic size_t wanted; /* By `oldest` */
     pthread_mutex_t mutex;
     struct account *oldest, *newest;
@@ -96,7 +100,48 @@ void budget_give(struct budget *budget, size_t bytes)
     assert(before >= bytes);
 }
 
+size_t budget_reserve_max(const struct budget *budget)
+{
+    return budget->bytes_max / 8;
+}
+
+bool budget_borrow(struct budget *budget, size_t bytes)
+{
+    size_t borrowed = atomic_load(&budget->borrowed);
+
+    do {
+        if (bytes > budget_reserve_max(budget) - borrowed) {
+            return false;
+        }
+    } while (!atomic_compare_exchange_weak(&budget->borrowed, &borrowed, borrowed + bytes));
+    return true;
+}
+
+void budget_return(struct budget *budget, size_t bytes)
+{
+    const size_t before = atomic_fetch_sub(&budget->borrowed, bytes);
+
+    assert(before >= bytes);
+}
+
 /* ---- Accounts ---- */
+
+static bool is_small(const struct budget *budget, size_t used)
+{
+    return used <= SMALL_BYTES && used <= budget->bytes_max / SMALL_PART;
+}
+
+bool account_is_small(const struct account *account)
+{
+    return is_small(account->budget, account->used);
+}
+
+/* For a request that will use so much. */
+static bool small_take(struct budget *budget, size_t bytes, size_t used)
+{
+    return is_small(budget, used) &&
+           budget_take_below(budget, bytes, budget->bytes_max + budget->bytes_max / 16);
+}
 
 /* How much must be counted for the account to use so many bytes. */
 static size_t shortfall(const struct account *account, size_t used)
@@ -117,7 +162,8 @@ bool account_reserve(struct account *account, size_t bytes)
     more = more > STEP_BYTES ? more : STEP_BYTES;
     if (account->forces) {
         budget_force(account->budget, more);
-    } else if (used > budget_request_max(account->budget) || !budget_take(account->budget, more)) {
+    } else if (used > budget_request_max(account->budget) ||
+               !(budget_take(account->budget, more) || small_take(account->budget, more, used))) {
         account->lacked = used;
         return false;
     }
@@ -219,6 +265,7 @@ bool account_wait(struct account *account)
     /* Half of the budget comes free sooner than all of it, and is often enough. */
     const size_t limit = lacked < most / 2 ? most / 2 : most;
     account->least = lacked + lacked / 8;
+    account->passes = true;
     queue_join(account, (lacked < limit / GROWTH ? GROWTH * lacked : limit) - account->counted);
     return true;
 }
@@ -227,6 +274,7 @@ void account_wait_for(struct account *account, size_t bytes)
 {
     assert(account->wanted == 0 && bytes > 0 && bytes <= budget_request_max(account->budget));
     account->least = bytes;
+    account->passes = false;
     account->ticket = 0;
     queue_join(account, bytes);
 }
@@ -244,7 +292,8 @@ bool account_has_turn(struct account *account, bool is_modest)
         used + account->least <= budget->bytes_max) {
         bytes = budget->bytes_max - used;
     }
-    const bool has_turn = take_leaving(budget, bytes, is_first ? 0 : budget->oldest->wanted);
+    const bool has_turn = take_leaving(budget, bytes, is_first ? 0 : budget->oldest->wanted) ||
+                          (account->passes && small_take(budget, bytes, account->least));
     if (has_turn) {
         account->counted += bytes;
         queue_leave(account);

@@ -3,7 +3,10 @@
  *
  * A request that finds no room frees what it holds, and waits in a queue with the size that it wants.
  * Waiting requests hold nothing, so they cannot block each other. Others may pass the first of them,
- * but only if they leave room for it. */
+ * but only if they leave room for it.
+ *
+ * Small requests do not wait behind large ones. They pass the queue, and may exceed the limit by a sixteenth. Their
+ * pages may use a reserve of another eighth. */
 #ifndef TIERKV_BASE_BUDGET_H
 #define TIERKV_BASE_BUDGET_H
 
@@ -33,6 +36,11 @@ size_t budget_request_max(const struct budget *budget);
 /* The size that the first request in the queue waits for. 0: nobody waits. */
 size_t budget_wanted(const struct budget *budget);
 
+/* The reserve: for memory that comes back by itself, and soon. False: it has no room now. */
+bool budget_borrow(struct budget *budget, size_t bytes);
+void budget_return(struct budget *budget, size_t bytes);
+size_t budget_reserve_max(const struct budget *budget);
+
 /* ---- The memory of one request ---- */
 
 /* A request takes so much without asking, so that small ones never wait for large ones. It is part of the
@@ -51,9 +59,12 @@ struct account {
     struct account *older, *newer;
     size_t wanted; /* Not 0: it waits */
     size_t least;
+    bool passes;     /* It is one request, which passes the queue if it is small */
     uint64_t ticket; /* It keeps its place if it has to wait again */
 };
 
+/* Whether the request uses so little that it passes the queue. */
+bool account_is_small(const struct account *account);
 /* False: there is no room. */
 bool account_take(struct account *account, size_t bytes);
 /* The memory stays counted for later takes, until account_settle(). */

@@ -99,6 +99,21 @@ void runner_queue(struct runner *runner, h2o_linklist_t *queue)
     h2o_linklist_insert(queue, &runner->queued);
 }
 
+static void page_bytes_give(struct runner *runner)
+{
+    struct account *account = &runner->call.account;
+
+    if (runner->page_is_borrowed) {
+        budget_return(account->budget, runner->page_bytes);
+    } else {
+        account_give(account, runner->page_bytes);
+    }
+    runner->page_bytes = 0;
+    if (account->ticket == 0) { /* Otherwise it has waited for the rest */
+        account_settle(account);
+    }
+}
+
 void runner_close(struct runner *runner)
 {
     if (runner->call.abandoned.n > 0 && runner->request->waits) {
@@ -106,7 +121,7 @@ void runner_close(struct runner *runner)
     }
     if (runner->page_bytes > 0) {
         tiers_reader_range_cancel(runner->loop->reader, &runner->call.range);
-        account_give(&runner->call.account, runner->page_bytes);
+        page_bytes_give(runner);
     }
     runner_watch_end(runner);
     shared_range_leave(runner);
@@ -145,15 +160,6 @@ static bool get(struct runner *runner)
     return runner->replied;
 }
 
-static void page_bytes_give(struct runner *runner)
-{
-    account_give(&runner->call.account, runner->page_bytes);
-    runner->page_bytes = 0;
-    if (runner->call.account.ticket == 0) { /* Otherwise it has waited for the rest */
-        account_settle(&runner->call.account);
-    }
-}
-
 static void page_done(struct tiers_range *range, int status)
 {
     struct runner *runner = range->owner;
@@ -172,7 +178,7 @@ static bool page_read(struct runner *runner)
 {
     struct kv_call *call = &runner->call;
     struct tiers_range *range = &call->range;
-    const size_t most = budget_max(call->account.budget) / 8;
+    const size_t most = budget_reserve_max(call->account.budget);
     const size_t first =
         range->values && range->space == TIERS_SPACE_USER ? call->value_bytes_max : 0;
 
@@ -185,7 +191,14 @@ static bool page_read(struct runner *runner)
     call->account.forces = forced || range->space == TIERS_SPACE_SYSTEM;
     const bool has_room = account_take(&call->account, bytes);
     call->account.forces = forced;
-    if (!has_room) {
+    runner->page_is_borrowed = !has_room && account_is_small(&call->account);
+    if (runner->page_is_borrowed) {
+        call->account.lacked = 0;
+        if (!budget_borrow(call->account.budget, bytes)) {
+            runner_queue(runner, &runner->loop->runners->pages);
+            return false;
+        }
+    } else if (!has_room) {
         call->status = TIERS_NO_MEMORY;
         return true;
     }
@@ -281,6 +294,7 @@ static bool step_begin(struct runner *runner)
                          &runner->timer);
         return false;
     case KV_STEP_ROOM:
+        metrics_add(METRIC_MEMORY_WAITS, 1);
         runner->queued_ms = clock_now_ms();
         runner_queue(runner, &runners->room);
         return false;

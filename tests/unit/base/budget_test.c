@@ -38,7 +38,7 @@ static void a_small_request_needs_no_room(void **state)
 {
     struct account account = {.budget = *state};
 
-    budget_force(*state, MAX);
+    budget_force(*state, 2 * MAX);
     assert_true(account_take(&account, ACCOUNT_FREE_BYTES));
     assert_false(account_take(&account, 1));
     assert_int_equal(account.lacked, ACCOUNT_FREE_BYTES + 1);
@@ -46,7 +46,34 @@ static void a_small_request_needs_no_room(void **state)
     assert_true(account_take(&account, 1));
     account_give(&account, ACCOUNT_FREE_BYTES + 1);
     account_settle(&account);
-    budget_give(*state, MAX);
+    budget_give(*state, 2 * MAX);
+}
+
+static void small_requests_pass_a_full_budget_up_to_a_bound(void **state)
+{
+    struct budget *budget = *state;
+    struct account large = {.budget = budget}, small = {.budget = budget};
+
+    budget_force(budget, MAX);
+    account_wait_for(&large, 600 * KIB);
+    assert_true(account_take(&small, MAX / 64));
+    assert_false(account_take(&small, MAX / 64));
+    account_give(&small, MAX / 64);
+    account_settle(&small);
+
+    budget_force(budget, MAX / 8);
+    assert_false(account_take(&small, 8 * KIB));
+    assert_true(account_wait(&small));
+    assert_false(account_has_turn(&small, false));
+    budget_give(budget, MAX / 8);
+    assert_true(account_has_turn(&small, false));
+    account_settle(&small);
+
+    assert_true(budget_borrow(budget, MAX / 8));
+    assert_false(budget_borrow(budget, 1));
+    budget_return(budget, MAX / 8);
+    account_settle(&large);
+    budget_give(budget, MAX);
 }
 
 static void waiting_cannot_help_a_request_beyond_the_limit(void **state)
@@ -146,6 +173,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(only_force_exceeds_the_limit),
         TEST(a_small_request_needs_no_room),
+        TEST(small_requests_pass_a_full_budget_up_to_a_bound),
         TEST(waiting_cannot_help_a_request_beyond_the_limit),
         TEST(others_pass_the_first_only_if_they_leave_room_for_it),
         TEST(a_request_that_waits_again_keeps_its_place),
