@@ -103,11 +103,14 @@ static void range_free(struct shared_range *range)
     free(range);
 }
 
+/* NULL: none is kept. */
 static struct shared_range *oldest_kept(struct runners *runners)
 {
-    return runners->n_kept > 0
-               ? H2O_STRUCT_FROM_MEMBER(struct shared_range, kept, runners->kept.next)
-               : NULL;
+    if (runners->n_kept == 0) {
+        return NULL;
+    }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): range_free() has unlinked what it freed */
+    return H2O_STRUCT_FROM_MEMBER(struct shared_range, kept, runners->kept.next);
 }
 
 void shared_ranges_trim(struct loop *loop, bool all)

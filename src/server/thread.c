@@ -138,7 +138,8 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     uint32_t open = atomic_fetch_add_explicit(&loop->server->connections, 1, memory_order_relaxed);
 
     if (connection_fits(loop, open)) {
-        connection = calloc(1, sizeof(struct http_connection));
+        struct http_connection *whole = calloc(1, sizeof(*whole));
+        connection = (struct connection *)whole;
     }
     if (connection == NULL) {
         atomic_fetch_sub_explicit(&loop->server->connections, 1, memory_order_relaxed);

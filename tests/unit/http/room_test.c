@@ -196,6 +196,23 @@ static void a_stop_ends_a_body_that_waits(void **state)
     stop_end(f);
 }
 
+static void small_lists_and_transactions_pass_a_large_request_that_waits(void **state)
+{
+    struct fixture *f = start_small(state, false);
+    struct account waiting = {.budget = f->server->budget};
+
+    large[10000] = '\0';
+    expect_status(f, "PUT", "/key/f/a", large, 200);
+    budget_force(waiting.budget, BUDGET_BYTES / 2);
+    account_wait_for(&waiting, budget_request_max(waiting.budget));
+    expect_status(f, "GET", "/key?prefix=f/", NULL, 200);
+    expect_status(f, "POST", "/v3/kv/txn",
+                  "{\"success\":[{\"request_range\":{\"key\":\"Zg==\",\"range_end\":\"Zw==\"}}]}",
+                  200);
+    account_settle(&waiting);
+    budget_give(waiting.budget, BUDGET_BYTES / 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +222,7 @@ int main(void)
         TEST(a_message_waits_for_room_and_other_calls_go_on),
         TEST(nothing_waits_for_longer_than_the_request_timeout),
         TEST(uploads_that_stand_still_give_way_to_one_that_waits),
+        TEST(small_lists_and_transactions_pass_a_large_request_that_waits),
         TEST(a_stop_ends_a_body_that_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
