@@ -26,6 +26,11 @@ uint64_t replica_now_ms(const struct replica *replica)
     return uv_now(&replica->loop.uv);
 }
 
+void replica_time_update(struct replica *replica)
+{
+    uv_update_time(&replica->loop.uv);
+}
+
 int replica_not_leader_status(struct replica *replica)
 {
     if (atomic_load(&replica->loop.stopped) || replica->driver.failed) {

@@ -67,6 +67,8 @@ static inline int replica_loop_ended(const struct replica_loop *loop)
 
 /* Raft loop. The time at which its turn began. */
 uint64_t replica_now_ms(const struct replica *replica);
+/* Raft loop. That time is of the beginning of the turn, in which the loop may have stood still. This renews it. */
+void replica_time_update(struct replica *replica);
 /* Raft loop. The status for a request that needs the leader, when this node does not lead. */
 int replica_not_leader_status(struct replica *replica);
 

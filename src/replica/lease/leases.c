@@ -21,7 +21,7 @@
 /* When a proposed end has not been applied by then, it is proposed again. */
 #define END_AGAIN_MS 1000
 /* A turn counts for as much time at most. */
-#define TURN_MS_MAX (2 * REPLICA_HOUSEKEEPING_MS)
+#define TURN_MS_MAX (UINT64_C(2) * REPLICA_HOUSEKEEPING_MS)
 
 /* ---- The table ---- */
 
@@ -134,7 +134,7 @@ static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t l
 /* When a lease ends that gets this time now. The clock may be behind by a turn. */
 static uint64_t end_after(const struct leases *leases, uint64_t ms)
 {
-    return leases->clock_ms + REPLICA_HOUSEKEEPING_MS + ms;
+    return leases->clock_ms + TURN_MS_MAX + ms;
 }
 
 static int entry_load(void *context, const struct state_lease *lease)
@@ -416,6 +416,8 @@ static void question_confirmed(void *owner, int status, raft_index index)
 void leases_take(struct replica *replica, struct replica_operation *operation)
 {
     const uint64_t id = operation->lease->id;
+    replica_time_update(
+        replica); /* The question may be younger than the end of the leader's lease */
     if (leases_begin(replica) && status_leads(replica) &&
         entry_lasting(&replica->leases, id) != NULL) {
         question_answer(replica, operation);

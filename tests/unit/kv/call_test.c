@@ -293,7 +293,7 @@ static void a_later_part_of_a_call_that_finds_no_room_does_not_repeat_a_commit(v
 
 static void a_transaction_that_writes_elsewhere_reads_a_range_only_up_to_its_limit(void **state)
 {
-    const struct kv_op ops[] = {
+    struct kv_op ops[] = {
         {KV_PUT, .put = {.key = BYTES("m")}},
         {KV_RANGE, .range = {.key = BYTES("k/"), .range_end = BYTES("k0"), .limit = 1}}};
 

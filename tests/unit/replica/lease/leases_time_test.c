@@ -13,6 +13,8 @@
 
 static struct replica *tested;
 static uint64_t now_ms;
+static uint64_t stood_ms;   /* Since the beginning of the turn */
+static uint64_t deposed_ms; /* From then on another node may lead */
 static bool leads;
 static struct state_lease stored;  /* The only row; id 0: there is none */
 static struct command_op proposed; /* The last operation that was proposed */
@@ -25,6 +27,12 @@ static int returned; /* Status of the last operation that was returned */
 uint64_t replica_now_ms(const struct replica *replica)
 {
     return now_ms;
+}
+
+void replica_time_update(struct replica *replica)
+{
+    now_ms += stood_ms;
+    stood_ms = 0;
 }
 
 int replica_not_leader_status(struct replica *replica)
@@ -44,12 +52,12 @@ uint64_t change_wall_clock_ms(void)
 
 bool status_leads(const struct replica *replica)
 {
-    return leads;
+    return leads && now_ms < deposed_ms;
 }
 
 int driver_read(struct driver *driver, driver_read_done done, void *owner)
 {
-    done(owner, leads ? 0 : RAFT_NOTLEADER, 0);
+    done(owner, status_leads(tested) ? 0 : RAFT_NOTLEADER, 0);
     return 0;
 }
 
@@ -150,6 +158,8 @@ static int set_up(void **state)
     assert_non_null(tested);
     tested->options.election_timeout_ms = ELECTION_MS;
     now_ms = 5000000;
+    stood_ms = 0;
+    deposed_ms = UINT64_MAX;
     leads = true;
     stored = (struct state_lease){0};
     n_proposed = 0;
@@ -198,6 +208,24 @@ static void time_in_which_the_loop_stands_still_does_not_count(void **state)
     assert_int_equal(n_proposed, 0);
     pass(1000);
     assert_int_equal(n_proposed, 1);
+}
+
+static void a_leader_whose_turn_stood_still_beyond_its_lease_renews_nothing(void **state)
+{
+    lease_make(2000);
+    deposed_ms = now_ms + ELECTION_MS;
+    stood_ms = 6000;
+    assert_int_equal(renew(), REPLICA_NO_LEADER);
+}
+
+static void a_renewal_just_before_a_late_turn_gives_the_whole_time(void **state)
+{
+    lease_make(2000);
+    now_ms += 500;
+    assert_int_equal(renew(), 0);
+    leases_turn(tested);
+    pass(1900);
+    assert_int_equal(n_proposed, 0);
 }
 
 static void a_new_leader_gives_a_short_lease_its_whole_time(void **state)
@@ -281,6 +309,8 @@ int main(void)
         TEST(a_lease_ends_after_its_time),
         TEST(an_end_that_got_lost_is_proposed_again),
         TEST(time_in_which_the_loop_stands_still_does_not_count),
+        TEST(a_leader_whose_turn_stood_still_beyond_its_lease_renews_nothing),
+        TEST(a_renewal_just_before_a_late_turn_gives_the_whole_time),
         TEST(a_new_leader_gives_a_short_lease_its_whole_time),
         TEST(a_new_leader_goes_on_with_a_long_lease),
         TEST(a_long_lease_ends_though_leaders_change_often),
