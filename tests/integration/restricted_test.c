@@ -189,7 +189,7 @@ static void nobody_gets_power_over_keys_through_their_lease(void **state)
     assert_false(exists("/key/ann/1"));
 }
 
-static void a_lease_beyond_one_look_up_needs_the_right_on_all_keys(void **state)
+static void a_large_lease_needs_the_right_on_each_of_its_keys(void **state)
 {
     static char body[64 * 1000];
     char *end = stpcpy(body, "{'then':[");
@@ -200,11 +200,10 @@ static void a_lease_beyond_one_look_up_needs_the_right_on_all_keys(void **state)
     assert_int_equal(ask(ann, "POST", "/lease", "{'ttl':3600,'lease':3}"), 200);
     assert_int_equal(ask(ann, "POST", "/txn", body), 200);
     assert_int_equal(ask(ann, "PUT", "/key/ann/many/5?lease=3", "again"), 200);
-    assert_int_equal(ask(ann, "PUT", "/key/ann/many/more?lease=3", "1"), 403);
-    assert_non_null(strstr(last.body, "more than 1000 keys"));
+    assert_int_equal(ask(ann, "PUT", "/key/ann/many/more?lease=3", "1"), 200);
     assert_int_equal(ask(ann, "POST", "/lease/3", NULL), 200);
 
-    rights_do(&rights, "PUT", "/key/ann/many/more?lease=3", "1");
+    rights_do(&rights, "PUT", "/key/other/more?lease=3", "1");
     assert_int_equal(ask(ann, "DELETE", "/lease/3", NULL), 403);
     assert_int_equal(ask(bob, "GET", "/lease/3", NULL), 200);
     assert_null(strstr(last.body, "more"));
@@ -333,7 +332,7 @@ int main(void)
         cmocka_unit_test(a_right_on_a_longest_key_holds_for_lists_and_watches),
         cmocka_unit_test(a_stranger_cannot_end_a_session_of_consul_as_a_lease),
         cmocka_unit_test(nobody_gets_power_over_keys_through_their_lease),
-        cmocka_unit_test(a_lease_beyond_one_look_up_needs_the_right_on_all_keys),
+        cmocka_unit_test(a_large_lease_needs_the_right_on_each_of_its_keys),
         cmocka_unit_test(releasing_a_lock_ends_its_lease_only_with_the_right_on_its_keys),
         cmocka_unit_test(a_writer_without_read_learns_a_revision_but_no_value),
         cmocka_unit_test(each_user_has_idempotency_keys_of_its_own),
