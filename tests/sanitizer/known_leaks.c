@@ -8,15 +8,18 @@
 #include <stddef.h>
 
 void *h2o_mem_alloc_recycle(void *allocator, size_t bytes);
+void h2o_mem_free_recycle(void *allocator, void *memory);
 void *h2o_multithread_create_queue(void *loop);
 
 static void *(*library_alloc_recycle)(void *allocator, size_t bytes);
+static void (*library_free_recycle)(void *allocator, void *memory);
 static void *(*library_create_queue)(void *loop);
 
-/* A program without libh2o finds neither, and calls neither. */
+/* A program without libh2o finds none, and calls none. */
 __attribute__((constructor)) static void library_find(void)
 {
     *(void **)&library_alloc_recycle = dlsym(RTLD_NEXT, "h2o_mem_alloc_recycle");
+    *(void **)&library_free_recycle = dlsym(RTLD_NEXT, "h2o_mem_free_recycle");
     *(void **)&library_create_queue = dlsym(RTLD_NEXT, "h2o_multithread_create_queue");
 }
 
@@ -26,6 +29,13 @@ void *h2o_mem_alloc_recycle(void *allocator, size_t bytes)
     void *memory = library_alloc_recycle(allocator, bytes);
     __lsan_enable();
     return memory;
+}
+
+/* It also keeps buffers that came from malloc, if they happen to have its size. */
+void h2o_mem_free_recycle(void *allocator, void *memory)
+{
+    __lsan_ignore_object(memory);
+    library_free_recycle(allocator, memory);
 }
 
 void *h2o_multithread_create_queue(void *loop)
