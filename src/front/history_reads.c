@@ -224,7 +224,7 @@ static void reading_done(struct asking *asking, int status, const struct history
 
 void history_read(struct watching *watching, struct hub_reading *reading)
 {
-    const bool with_previous = ((struct subscriber *)reading->watcher)->wants_previous;
+    const bool with_previous = watcher_wants_previous(reading->watcher);
     struct reading_question *question = malloc(sizeof(*question));
 
     metrics_add(METRIC_WATCH_HISTORY_READS, 1);

@@ -118,12 +118,17 @@ static void failed(struct watcher *watcher, int reason, uint64_t oldest)
     subscriber->type->failed(subscriber, reason, oldest);
 }
 
+static const struct watcher_type watcher_type = {.deliver = delivered, .failed = failed};
+
+bool watcher_wants_previous(const struct watcher *watcher)
+{
+    return watcher->type == &watcher_type && ((const struct subscriber *)watcher)->wants_previous;
+}
+
 bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after)
 {
-    static const struct watcher_type watcher_type = {.deliver = delivered, .failed = failed};
-
     subscriber->type = type;
     subscriber->loop = loop;
     subscriber->allowed_version = 0;
