@@ -57,9 +57,9 @@ void waiting_clients_look(struct watching *watching, uint64_t now);
 /* Ends all that have nothing to finish. */
 void waiting_clients_end(struct watching *watching, enum waiter_end end);
 
-/* subscriber.c: gives the page to the owner, unless its text has to wait for room. */
-/* Not every watcher is a subscriber. */
+/* subscriber.c. Not every watcher is a subscriber. */
 bool watcher_wants_previous(const struct watcher *watcher);
+/* Gives the page to the owner, unless its text has to wait for room. */
 void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
                         const struct watch_event *previous);
 /* Tells those who have caught up. After the hub has delivered what it has. */
