@@ -152,7 +152,7 @@ static enum kv_step watch_begin(struct kv_call *call, uint64_t after)
 
 /* ---- One key ---- */
 
-static enum kv_step key_found(struct kv_call *call)
+static enum kv_step key_end(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
     const uint64_t after = listing->wait.after;
@@ -171,6 +171,26 @@ static enum kv_step key_found(struct kv_call *call)
         return KV_STEP_DONE;
     }
     return watch_begin(call, revision == after && call->revision > after ? call->revision : after);
+}
+
+static enum kv_step absence_checked(struct kv_call *call)
+{
+    return call->fetch.rows.n > 0 ? read_begin(call) : key_end(call);
+}
+
+/* An absent key may have been deleted after call->revision. A page then gives a revision that lacks it. */
+static enum kv_step key_found(struct kv_call *call)
+{
+    if (call->record != NULL || call->fetch.at != 0 ||
+        tiers_revision_deleted(call->tiers) <= call->revision) {
+        return key_end(call);
+    }
+    call->fetch = (struct fetch){.span = call->listing->span,
+                                 .keep = 1,
+                                 .bytes_max = SIZE_MAX,
+                                 .avoids_value = true,
+                                 .then = absence_checked};
+    return fetch_begin(call);
 }
 
 static enum kv_step key_read(struct kv_call *call)

@@ -1,11 +1,11 @@
-/* etcd's ranges while an entry is being applied. */
+/* etcd's ranges, and Consul's reads, while an entry is being applied. */
 #include "unit/http/server_fixture.h"
 
 #include "unit/http/raw_client.h"
 
 #include <poll.h>
 
-/* Asks while the entry that deletes the key `a` is half applied. */
+/* Asks while the entry that deletes the key `a` is half applied. No body: by Consul's API. */
 static void expect_absence_with_its_revision(struct fixture *f, const char *path, const char *body)
 {
     struct tiers_position before;
@@ -20,14 +20,14 @@ static void expect_absence_with_its_revision(struct fixture *f, const char *path
 
     const int fd = raw_connect(f->address);
     raw_send(fd, text,
-             (size_t)snprintf(text, sizeof(text),
-                              "POST %s HTTP/1.0\r\nContent-Length: %zu\r\n\r\n%s", path,
-                              strlen(body), body));
+             (size_t)snprintf(text, sizeof(text), "%s %s HTTP/1.0\r\nContent-Length: %zu\r\n\r\n%s",
+                              *body != '\0' ? "POST" : "GET", path, strlen(body), body));
     (void)poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 300); /* Time for a wrong answer */
     tiers_apply_end(f->tiers);
     char *answer = raw_read_until(fd, NULL);
-    snprintf(text, sizeof(text), "\"revision\":\"%llu\"", (unsigned long long)revision);
-    assert_non_null(strstr(answer, text));
+    snprintf(text, sizeof(text), *body != '\0' ? "\"revision\":\"%llu\"" : "index: %llu\r",
+             (unsigned long long)revision);
+    assert_non_null(strcasestr(answer, text));
     assert_null(strstr(answer, "kvs"));
     free(answer);
     close(fd);
@@ -46,11 +46,17 @@ static void so_does_a_transaction(void **state)
         "{\"success\":[{\"request_range\":{\"key\":\"YQ==\",\"serializable\":true}}]}");
 }
 
+static void so_does_consul(void **state)
+{
+    expect_absence_with_its_revision(start(state), "/v1/kv/a?stale", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_range_tells_of_an_absent_key_with_a_revision_that_lacks_it),
         TEST(so_does_a_transaction),
+        TEST(so_does_consul),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
