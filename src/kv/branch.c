@@ -144,18 +144,6 @@ static bool compares_need(struct kv_call *call)
     return true;
 }
 
-/* Whether the transaction may change a key of the span. */
-static bool is_written(const struct branching *branching, const struct kv_span *span)
-{
-    for (const struct branch_op *op = branching->ops; op < branching->end; op++) {
-        if (op->runs && branch_op_writes(op) &&
-            (span_contains(span, op->span.from) || span_contains(&op->span, span->from))) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Notes what an operation has to know of the keys before it. False: there is no room. */
 static bool op_need(struct kv_call *call, struct branch_op *op)
 {
@@ -168,11 +156,9 @@ static bool op_need(struct kv_call *call, struct branch_op *op)
         reads = need.is_shown = true;
         need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
         need.values = select_values(&request->range);
-        need.keep = select_keep(&request->range);
-        /* Changes can only be laid over complete rows. */
-        if (need.keep != SIZE_MAX && need.at == 0 && call->txn.writes &&
-            is_written(call->branching, &op->span)) {
-            need.keep = SIZE_MAX;
+        /* Otherwise changes may be laid over the rows, which must then be complete. */
+        if (!call->txn.writes || need.at != 0) {
+            need.keep = select_keep(&request->range);
         }
         break;
     case KV_PUT:

@@ -291,21 +291,6 @@ static void a_later_part_of_a_call_that_finds_no_room_does_not_repeat_a_commit(v
     budget_free(budget);
 }
 
-static void a_transaction_that_writes_elsewhere_reads_a_range_only_up_to_its_limit(void **state)
-{
-    struct kv_op ops[] = {
-        {KV_PUT, .put = {.key = BYTES("m")}},
-        {KV_RANGE, .range = {.key = BYTES("k/"), .range_end = BYTES("k0"), .limit = 1}}};
-
-    store_fill();
-    call_as(NULL);
-    kv_branch(call, &(struct kv_branch){.success = {ops, 2}},
-              &(struct kv_branch_options){.txn = {.bytes_max = 3 * sizeof(value)}});
-    assert_int_equal(play(), KV_OK);
-    assert_int_equal(call->result.answers[1].kvs.n, 1);
-    assert_int_equal(call->result.answers[1].count, KEYS);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,7 +298,6 @@ int main(void)
         ON_RIG(a_call_that_can_never_have_room_fails_and_changes_nothing),
         ON_RIG(a_budget_is_too_small_up_to_some_size_and_enough_from_there_on),
         ON_RIG(a_later_part_of_a_call_that_finds_no_room_does_not_repeat_a_commit),
-        ON_RIG(a_transaction_that_writes_elsewhere_reads_a_range_only_up_to_its_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
