@@ -1,0 +1,122 @@
+/* See belady.h. The cache is a set of positions in the trace: the next request of each cached key.
+ * A request hits if its position is in the set, and an eviction removes the largest position. */
+#include "tierbench/simulate/belady.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdlib.h>
+
+#define NEVER     0 /* No request is followed by the first one */
+#define WORD_BITS 64
+#define LEVELS    6 /* 64^6 is more than 2^32 */
+
+/* Level 0 has a bit for each position. A higher one has a bit for each word below that is not 0. */
+struct positions {
+    uint64_t *levels[LEVELS];
+    size_t height;
+};
+
+/* The caller frees levels[0]. */
+static int positions_init(struct positions *set, size_t n)
+{
+    size_t starts[LEVELS], all = 0;
+
+    set->height = 0;
+    do {
+        n = n / WORD_BITS + 1;
+        starts[set->height++] = all;
+        all += n;
+    } while (n > 1);
+    uint64_t *words = calloc(all, sizeof(*words));
+    if (words == NULL) {
+        return -ENOMEM;
+    }
+    set->levels[0] = words;
+    for (size_t level = 1; level < set->height; level++) {
+        set->levels[level] = words + starts[level];
+    }
+    return 0;
+}
+
+static bool positions_has(const struct positions *set, size_t position)
+{
+    return (set->levels[0][position / WORD_BITS] >> position % WORD_BITS & 1) != 0;
+}
+
+static void positions_add(struct positions *set, size_t position)
+{
+    for (size_t level = 0; level < set->height; level++, position /= WORD_BITS) {
+        set->levels[level][position / WORD_BITS] |= (uint64_t)1 << position % WORD_BITS;
+    }
+}
+
+/* The set must not be empty. */
+static void positions_remove_largest(struct positions *set)
+{
+    size_t position = 0;
+
+    for (size_t level = set->height; level-- > 0;) {
+        uint64_t word = set->levels[level][position];
+        position = position * WORD_BITS + (size_t)(WORD_BITS - 1 - __builtin_clzll(word));
+    }
+    for (size_t level = 0; level < set->height; level++, position /= WORD_BITS) {
+        uint64_t *word = &set->levels[level][position / WORD_BITS];
+        *word &= ~((uint64_t)1 << position % WORD_BITS);
+        if (*word != 0) {
+            break;
+        }
+    }
+}
+
+/* Returns for each request the position of its key's next one, or NULL. The caller frees it. */
+static uint32_t *find_next_requests(const uint32_t *keys, size_t n)
+{
+    uint32_t largest = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        largest = keys[i] > largest ? keys[i] : largest;
+    }
+    uint32_t *earliest = calloc((size_t)largest + 1, sizeof(*earliest));
+    uint32_t *next = earliest != NULL ? calloc(n + 1, sizeof(*next)) : NULL;
+    for (size_t i = n; next != NULL && i-- > 0;) {
+        next[i] = earliest[keys[i]];
+        earliest[keys[i]] = (uint32_t)i;
+    }
+    free(earliest);
+    return next;
+}
+
+int belady_misses(const uint32_t *keys, size_t n, size_t warmup, uint64_t capacity,
+                  uint64_t *ret_misses)
+{
+    if (n > UINT32_MAX) {
+        return -E2BIG;
+    }
+    struct positions cached;
+    uint32_t *next = find_next_requests(keys, n);
+    if (next == NULL || positions_init(&cached, n) != 0) {
+        free(next);
+        return -ENOMEM;
+    }
+    /* A key without a next request would be evicted first, so it takes no room. Past positions stay
+     * in the set, because they are never the largest. */
+    uint64_t used = 0, misses = 0;
+    for (size_t i = 0; i < n; i++) {
+        bool hit = positions_has(&cached, i);
+        misses += !hit && i >= warmup;
+        if (hit) {
+            used--;
+        } else if (used == capacity && used > 0) {
+            positions_remove_largest(&cached);
+            used--;
+        }
+        if (next[i] != NEVER && capacity > 0) {
+            positions_add(&cached, next[i]);
+            used++;
+        }
+    }
+    free(cached.levels[0]);
+    free(next);
+    *ret_misses = misses;
+    return 0;
+}
