@@ -35,10 +35,25 @@ struct model {
     double predicted_us, share_cold_best; /* See struct run_splits */
 };
 
+/* A read from memory waits for no disk. If a few reads make most of the mean, or a lower tier seems
+ * faster, then the thread lost its processor during these reads. */
+static bool hot_reads_stalled(const struct latency *latencies)
+{
+    double mean_us = latency_mean_us(&latencies[TIERS_TIER_HOT]);
+    bool stalled = mean_us > latency_quantile_us(&latencies[TIERS_TIER_HOT], 0.99);
+
+    for (size_t tier = TIERS_TIER_WARM; tier <= TIERS_TIER_COLD; tier++) {
+        stalled |= latencies[tier].count > 0 && mean_us >= latency_mean_us(&latencies[tier]);
+    }
+    return stalled;
+}
+
 /* Returns false if the latencies allow no split. */
 static bool set_latencies(struct model *model, const struct latency *latencies)
 {
-    double hot_us = latency_mean_us(&latencies[TIERS_TIER_HOT]);
+    double hot_us = hot_reads_stalled(latencies)
+                        ? latency_quantile_us(&latencies[TIERS_TIER_HOT], 0.5)
+                        : latency_mean_us(&latencies[TIERS_TIER_HOT]);
     double warm_us = latency_mean_us(&latencies[TIERS_TIER_WARM]);
     double cold_us = latency_mean_us(&latencies[TIERS_TIER_COLD]);
     bool warm = latencies[TIERS_TIER_WARM].count > 0;

@@ -16,6 +16,7 @@ struct trial {
     uint64_t warm_used_bytes;
     uint64_t keys;
     uint64_t second_cold_us; /* If not 0, a second round has this latency */
+    uint64_t stalls;         /* Further hot reads, which take 100 ms each */
 };
 
 static const struct trial settled = {.latencies_us = {1, 20, 5000},
@@ -46,6 +47,9 @@ static void add_round(struct run_outcome *outcome, const struct trial *trial)
         for (size_t i = 0; trial->latencies_us[tier] > 0 && i < trial->reads[tier]; i++) {
             latency_add(&result->latencies[tier], trial->latencies_us[tier] * 1000);
         }
+    }
+    for (size_t i = 0; i < trial->stalls; i++) {
+        latency_add(&result->latencies[TIERS_TIER_HOT], 100000000);
     }
     struct run_cost cost = {.tiered = 0.75, .fixed = 0.25, .memory = 4};
     assert_int_equal(run_outcome_add(outcome, result, &cost), 0);
@@ -138,6 +142,18 @@ static void no_assumption_makes_a_tier_faster(void **state)
     assert_float_equal(unordered.frontier[0].latency_us, 50, 0.01);
     assert_non_null(strstr(without_warm.caveat, "as slow as the cold tier"));
     assert_float_equal(without_warm.predicted_us, 0.8 + 0.2 * 70, 0.01);
+}
+
+static void reads_that_lost_their_processor_do_not_make_memory_slow(void **state)
+{
+    struct trial trial = settled;
+
+    trial.latencies_us[TIERS_TIER_COLD] = 0;
+    for (trial.stalls = 1; trial.stalls <= 100; trial.stalls *= 10) {
+        struct run_splits splits = splits_after(trial);
+        assert_true(splits.n_frontier > 10);
+        assert_float_equal(splits.frontier[splits.n_frontier - 1].latency_us, 1, 1.0 / 32);
+    }
 }
 
 static void reads_from_memory_alone_give_no_splits(void **state)
@@ -253,6 +269,7 @@ int main(void)
         cmocka_unit_test(without_a_target_the_cheapest_is_as_fast_as_the_run),
         cmocka_unit_test(without_cold_reads_no_split_uses_the_cold_tier),
         cmocka_unit_test(no_assumption_makes_a_tier_faster),
+        cmocka_unit_test(reads_that_lost_their_processor_do_not_make_memory_slow),
         cmocka_unit_test(reads_from_memory_alone_give_no_splits),
         cmocka_unit_test(the_ssd_has_room_for_pages_and_the_disk_for_dead_records),
         cmocka_unit_test(a_warm_tier_that_has_not_settled_needs_more_ssd_and_is_told),
