@@ -25,6 +25,22 @@ static void write_row(const struct study *study, size_t c, size_t p, FILE *out)
     fputc('\n', out);
 }
 
+/* The bound knows no bytes: these fields are empty. */
+static void write_bound(const struct study *study, size_t c, FILE *out)
+{
+    const struct study_cell *bound = &study->bounds[c];
+    struct interval ratio = study_miss_ratio(study, bound, STUDY_BY_OBJECTS);
+
+    fprintf(out, SIMULATE_BELADY ",%s,%" PRIu64 ",%.6f,%" PRIu64 ",%" PRIu64 ",%.6f,,,",
+            study->unit, study->capacities[c].whole, study->capacities[c].share,
+            study_mean(study, bound->sum.accesses), study_mean(study, bound->sum.misses),
+            ratio.mean);
+    if (study->rounds > 1) {
+        fprintf(out, ",%.6f,%.6f,,", ratio.low, ratio.high);
+    }
+    fputc('\n', out);
+}
+
 int simulate_csv(const void *context, FILE *out)
 {
     const struct study *study = context;
@@ -40,6 +56,10 @@ int simulate_csv(const void *context, FILE *out)
         for (size_t c = 0; c < study->n_capacities; c++) {
             write_row(study, c, p, out);
         }
+    }
+    bool bounded = study->bounds != NULL && study->options->belady_named;
+    for (size_t c = 0; bounded && c < study->n_capacities; c++) {
+        write_bound(study, c, out);
     }
     return 0;
 }
@@ -103,6 +123,27 @@ static json_t *json_of_cells(const struct study *study)
     return cells;
 }
 
+/* They stand apart from the results, in which programs look for the best policy. */
+static json_t *json_of_bounds(const struct study *study)
+{
+    json_t *bounds = json_array();
+
+    for (size_t c = 0; study->bounds != NULL && c < study->n_capacities; c++) {
+        const struct study_cell *bound = &study->bounds[c];
+        /* clang-format off */
+        bounds = append(bounds, json_pack("{s:I, s:f, s:I, s:I, s:f, s:{s:o}}",
+            "capacity", (json_int_t)study->capacities[c].whole,
+            "share", study->capacities[c].share,
+            "accesses", (json_int_t)study_mean(study, bound->sum.accesses),
+            "misses", (json_int_t)study_mean(study, bound->sum.misses),
+            "miss_ratio", study_miss_ratio(study, bound, STUDY_BY_OBJECTS).mean,
+            "intervals", "miss_ratio",
+                results_share_interval(bound->miss_ratios[STUDY_BY_OBJECTS], study->rounds)));
+        /* clang-format on */
+    }
+    return bounds;
+}
+
 /* Whether the trace's clock is fine enough to give each part an end of its own. */
 static bool parts_are_timed(const struct study *study)
 {
@@ -154,7 +195,7 @@ json_t *simulate_json(const struct study *study)
     json_decref(warnings);
     /* clang-format off */
     return json_pack("{s:o, s:s, s:I, s:I, s:I, s:o, s:s, s:I, s:I, s:I, s:I, s:o, s:f, s:o, s:s,"
-                     " s:I, s:s, s:o, s:o, s:o}",
+                     " s:I, s:s, s:o, s:o, s:o, s:o}",
         "trace", results_text(study->name),
         "unit", study->unit,
         "accesses", (json_int_t)trace->n_accesses,
@@ -173,6 +214,7 @@ json_t *simulate_json(const struct study *study)
         "parts_unit", timed ? "seconds" : "requests",
         "warmup_requests", (json_int_t)study->warmup,
         "ignored", ignored_text(study),
+        SIMULATE_BELADY, json_of_bounds(study),
         "findings", findings,
         "notes", simulate_notes(study),
         "about", results_about("simulate", study->seeds, seeded ? study->rounds : 0));

@@ -5,6 +5,7 @@
 
 #include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
+#include "tierbench/simulate/bound.h"
 #include "tierbench/trace/caveats.h"
 
 #include <inttypes.h>
@@ -353,6 +354,24 @@ static void tell_trace(const struct study *study, json_t *notes)
     }
 }
 
+static void tell_bound(const struct study *study, json_t *sentences)
+{
+    if (study->bounds != NULL) {
+        bool expires = study->trace.traits.ttls && (study->ignores & SIMULATE_TTL) == 0;
+        results_say(sentences,
+                    SIMULATE_BELADY " knows all future requests%s: no policy can miss less.",
+                    expires ? ", and ignores TTLs" : "");
+    } else if (study->options->by_bytes) {
+        results_say(sentences, SIMULATE_BELADY " is left out: it needs capacities in objects.");
+    } else if (study->trace.n_requests > bound_requests_max(study)) {
+        results_say(sentences, SIMULATE_BELADY " is left out: the trace has more than %s.%s",
+                    text_count(bound_requests_max(study), "request").text,
+                    study->options->belady_named
+                        ? ""
+                        : " Name it in --policies to give it up to 20 bytes for each request.");
+    }
+}
+
 json_t *simulate_notes(const struct study *study)
 {
     json_t *notes = json_array();
@@ -363,6 +382,7 @@ json_t *simulate_notes(const struct study *study)
                     text_count(study->warmup, "request").text);
     }
     tell_trace(study, notes);
+    tell_bound(study, notes);
     for (size_t p = 0; p < study->options->n_policies; p++) {
         if (!competes(study, p)) {
             results_say(notes, "The findings leave out the ensemble: it is a yardstick only.");
@@ -383,6 +403,9 @@ json_t *simulate_warnings(const struct study *study)
             results_say(warnings, "The capacity of %s is larger than the trace: all keys fit.",
                         capacity);
         }
+    }
+    if (study->options->belady_named && study->bounds == NULL) {
+        tell_bound(study, warnings);
     }
     trace_tell_caveats(trace, warnings);
     if (!study->options->ignores_given && (study->ignores & SIMULATE_DELETES) != 0 &&

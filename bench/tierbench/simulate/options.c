@@ -58,7 +58,9 @@ static void print_help(void)
     for (size_t i = 0; policy_at(i) != NULL; i++) {
         printf(" %s", policy_at(i)->name);
     }
-    puts(" " ENSEMBLE);
+    puts(" " ENSEMBLE "\n\n" SIMULATE_BELADY
+         " shows the fewest possible misses, if capacities count objects. Name it\n"
+         "in --policies to get it in CSV, or for more than 5 million requests.");
 }
 
 static int add_policy(struct simulate_options *options, const char *name,
@@ -81,6 +83,10 @@ static int add_policy_named(struct simulate_options *options, const char *name)
     if (plugin_is_path(name)) {
         const struct policy_type *own = plugin_load(name);
         return own != NULL ? add_policy(options, own->name, own) : -1;
+    }
+    if (strcmp(name, SIMULATE_BELADY) == 0) {
+        options->belady_named = true;
+        return 0;
     }
     bool all = strcmp(name, "all") == 0;
     const struct policy_type *type = policy_find(name);

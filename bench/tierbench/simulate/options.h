@@ -13,6 +13,8 @@
 #define SIMULATE_CAPACITIES_MAX 64
 #define SIMULATE_THREADS_MAX    256
 
+#define SIMULATE_BELADY "belady"
+
 /* The capacity of a cache: a share of the trace's distinct keys (or of their bytes), or an absolute
  * number. */
 struct simulate_capacity {
@@ -37,6 +39,7 @@ struct simulate_options {
     size_t n_policies;
     bool policies_chosen; /* Else all built-in ones run */
     bool ensemble_named;  /* By that name, and not only as a part of `all` */
+    bool belady_named;    /* In --policies, although it is not one of `policies` */
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     bool capacities_given;

@@ -10,9 +10,23 @@
 #include <limits.h>
 #include <string.h>
 
-static int column_width(const struct study *study, size_t policy)
+/* The column after the policies is that of the bound. */
+static const char *column_name(const struct study *study, size_t column)
 {
-    int name = (int)strlen(study->options->policies[policy].name);
+    return column < study->options->n_policies ? study->options->policies[column].name
+                                               : SIMULATE_BELADY;
+}
+
+static const struct study_cell *column_cell(const struct study *study, size_t capacity,
+                                            size_t column)
+{
+    return column < study->options->n_policies ? study_cell(study, capacity, column)
+                                               : &study->bounds[capacity];
+}
+
+static int column_width(const struct study *study, size_t column)
+{
+    int name = (int)strlen(column_name(study, column));
 
     return name > 9 ? name : 9;
 }
@@ -22,25 +36,26 @@ static void write_block(const struct study *study, FILE *out, const char *title,
                         enum study_ratio ratio)
 {
     const struct simulate_options *options = study->options;
+    size_t n = options->n_policies + (ratio == STUDY_BY_OBJECTS && study->bounds != NULL);
 
     fprintf(out, "\n%s\n%14s %7s", title, study->unit, "share");
-    for (size_t p = 0; p < options->n_policies; p++) {
-        fprintf(out, " %9s", options->policies[p].name);
+    for (size_t p = 0; p < n; p++) {
+        fprintf(out, " %9s", column_name(study, p));
     }
     for (size_t c = 0; c < study->n_capacities; c++) {
         fprintf(out, "\n%14" PRIu64 " %6.2f%%", study->capacities[c].whole,
                 study->capacities[c].share * 100);
-        for (size_t p = 0; p < options->n_policies; p++) {
+        for (size_t p = 0; p < n; p++) {
             fprintf(out, " %*.6f", column_width(study, p),
-                    study_miss_ratio(study, study_cell(study, c, p), ratio).mean);
+                    study_miss_ratio(study, column_cell(study, c, p), ratio).mean);
         }
         if (study->rounds == 1) {
             continue;
         }
         fprintf(out, "\n%22s", "+/-");
-        for (size_t p = 0; p < options->n_policies; p++) {
+        for (size_t p = 0; p < n; p++) {
             struct interval interval =
-                statistics_interval(study_cell(study, c, p)->miss_ratios[ratio], study->rounds);
+                statistics_interval(column_cell(study, c, p)->miss_ratios[ratio], study->rounds);
             fprintf(out, " %*.6f", column_width(study, p), interval.high - interval.mean);
         }
     }
@@ -88,10 +103,11 @@ int simulate_plot(const struct study *study, const char *path)
         return -1;
     }
     FILE *script = plot_script(plot);
-    for (size_t i = 0; i < options->n_policies; i++) {
+    size_t n = options->n_policies + (study->bounds != NULL);
+    for (size_t i = 0; i < n; i++) {
         fprintf(script, "$policy%zu << END\n", i);
         for (size_t c = 0; c < study->n_capacities; c++) {
-            const struct study_cell *cell = study_cell(study, c, i);
+            const struct study_cell *cell = column_cell(study, c, i);
             fprintf(script, "%" PRIu64 " %.6f %.6f\n", study->capacities[c].whole,
                     study_miss_ratio(study, cell, STUDY_BY_OBJECTS).mean,
                     study_miss_ratio(study, cell, STUDY_BY_BYTES).mean);
@@ -104,10 +120,10 @@ int simulate_plot(const struct study *study, const char *path)
             "\nset xlabel 'capacity in %s'\nset ylabel 'miss ratio by %s'\nset logscale x\n"
             "set grid\nset key outside right top noenhanced\nset yrange [0:1]\nplot",
             study->unit, study->unit);
-    for (size_t i = 0; i < options->n_policies; i++) {
+    for (size_t i = 0; i < n; i++) {
         fprintf(script, "%s $policy%zu using 1:%d with linespoints title ", i == 0 ? "" : ",", i,
                 options->by_bytes ? 3 : 2);
-        plot_text(plot, options->policies[i].name);
+        plot_text(plot, column_name(study, i));
     }
     fputc('\n', script);
     return plot_close(plot);

@@ -4,6 +4,7 @@
 
 #include "tierbench/base/ending.h"
 #include "tierbench/base/text.h"
+#include "tierbench/simulate/bound.h"
 #include "tierbench/simulate/jobs.h"
 #include "tierbench/trace/builder.h"
 #include "tierbench/trace/generate.h"
@@ -143,6 +144,32 @@ static int tell_error(const struct study *study, int error)
     return -1;
 }
 
+/* The hashes do not matter to Belady's algorithm, so that all rounds of a file are the same. */
+static int add_bounds(struct study *study, size_t round, const struct trace *trace,
+                      uint64_t accesses)
+{
+    uint64_t misses[SIMULATE_CAPACITIES_MAX];
+    bool known = round > 0 && study->options->trace != NULL;
+    int error = known ? 0 : bound_find(study, trace, misses);
+
+    for (size_t c = 0; c < study->n_capacities && error == 0; c++) {
+        struct study_cell *bound = &study->bounds[c];
+        struct simulation_result result = {.accesses = accesses,
+                                           .misses = known ? bound->sum.misses / round : misses[c]};
+        add_result(bound, round, &result);
+    }
+    return error;
+}
+
+/* CSV has only the rows that were asked for, and a page needs the bound in any case. */
+static bool has_bounds(const struct study *study)
+{
+    const struct simulate_options *options = study->options;
+
+    return !options->by_bytes && study->trace.n_requests <= bound_requests_max(study) &&
+           (options->format != SIMULATE_CSV || options->belady_named || options->report != NULL);
+}
+
 /* Returns 0, -ECANCELED after a signal, or -1 after a message. */
 static int simulate_round(struct study *study, size_t round, const struct trace *trace)
 {
@@ -168,6 +195,9 @@ static int simulate_round(struct study *study, size_t round, const struct trace 
         };
     }
     int error = simulate_jobs_run(jobs, n, options->threads);
+    if (error == 0 && study->bounds != NULL) {
+        error = add_bounds(study, round, trace, jobs[0].result.accesses);
+    }
     for (size_t i = 0; i < n && error == 0; i++) {
         add_result(&study->cells[i], round, &jobs[i].result);
     }
@@ -209,7 +239,9 @@ int study_run(struct study *study, const struct simulate_options *options)
     if (choose_capacities(study) != 0 || choose_warmup(study) != 0) {
         return -1;
     }
-    study->cells = calloc(study->n_capacities * options->n_policies, sizeof(*study->cells));
+    size_t n_cells = study->n_capacities * options->n_policies;
+    study->cells = calloc(n_cells + study->n_capacities, sizeof(*study->cells));
+    study->bounds = study->cells != NULL && has_bounds(study) ? &study->cells[n_cells] : NULL;
     int error = study->cells != NULL ? 0 : tell_error(study, -ENOMEM);
     while (study->rounds < options->rounds && error == 0 && ending_signal() == 0) {
         error = run_round(study, study->rounds);

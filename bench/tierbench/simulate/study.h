@@ -33,6 +33,8 @@ struct study {
     struct study_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     struct study_cell *cells;
+    /* Belady's algorithm at each capacity, with accesses and misses only. NULL if left out */
+    struct study_cell *bounds;
 };
 
 /* Loads the trace and runs the simulations. Names and skips capacities below one object or byte.

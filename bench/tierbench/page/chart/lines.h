@@ -21,6 +21,7 @@ struct line {
     struct svg_style style;
     struct point points[LINES_POINTS_MAX]; /* By rising x */
     size_t n;
+    bool bound; /* Nothing can be better, so that a table does not count it as the best */
 };
 
 /* A single point, with two lines of text above the chart. */

@@ -22,10 +22,10 @@ static bool lines_share_x(const struct lines *chart)
 static void write_cell(struct table *table, const struct lines *chart, size_t line, size_t point)
 {
     struct estimate y = chart->lines[line].points[point].y;
-    bool beaten = false, beats = false;
+    bool beaten = chart->lines[line].bound, beats = false;
 
     for (size_t i = 0; i < chart->n; i++) {
-        beaten |= chart->lines[i].points[point].y.mean < y.mean;
+        beaten |= !chart->lines[i].bound && chart->lines[i].points[point].y.mean < y.mean;
         beats |= chart->lines[i].points[point].y.mean > y.mean;
     }
     table_estimate(table, y, chart->y.unit, chart->least_is_best && beats && !beaten);

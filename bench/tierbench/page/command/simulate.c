@@ -21,6 +21,7 @@ struct grid {
     const char *policies[LINES_MAX];
     double capacities[CAPACITIES_MAX];              /* Rising */
     const json_t *cells[LINES_MAX][CAPACITIES_MAX]; /* May be NULL */
+    const json_t *bounds[CAPACITIES_MAX];           /* Of Belady's algorithm; may be NULL */
     size_t n_policies, n_capacities;
     bool incomplete; /* Some results had no room */
 };
@@ -73,6 +74,14 @@ static void read_grid(struct grid *grid)
         grid->n_policies += p == grid->n_policies;
         grid->cells[p][c] = result;
     }
+    const json_t *bounds = json_object_get(grid->root, "belady");
+    for (size_t i = 0; i < json_array_size(bounds); i++) {
+        double capacity = member_number(json_array_get(bounds, i), "capacity");
+        size_t c = find_capacity(grid, capacity);
+        if (c < grid->n_capacities && grid->capacities[c] == capacity) {
+            grid->bounds[c] = json_array_get(bounds, i);
+        }
+    }
 }
 
 static struct estimate ratio_of(const json_t *result, const char *member)
@@ -114,6 +123,20 @@ static struct lines *curves_of(struct page *page, const struct grid *grid, const
         }
     }
     return chart;
+}
+
+static bool has_bound(const struct grid *grid)
+{
+    return grid->bounds[0] != NULL && grid->n_policies < LINES_MAX;
+}
+
+static void add_bound(struct lines *chart, const struct grid *grid)
+{
+    lines_add(chart, "belady", (struct svg_style){"hollow dash2", SVG_CIRCLE});
+    chart->lines[chart->n - 1].bound = true;
+    for (size_t c = 0; c < grid->n_capacities; c++) {
+        lines_add_point(chart, grid->capacities[c], ratio_of(grid->bounds[c], "miss_ratio"));
+    }
 }
 
 static void draw_by_capacity(struct page *page, const struct grid *grid, const struct lines *chart,
@@ -294,11 +317,16 @@ static void write_grid(struct page *page, const struct grid *grid)
         sizes_differ(grid) ? curves_of(page, grid, "byte_miss_ratio", "Byte miss ratio") : NULL;
     bool sized = grid->unit != NUMBER_BYTES &&
                  member_number(grid->root, "unique_bytes") > member_number(grid->root, "keys");
-    char explanation[192];
+    char explanation[320];
 
-    text_format(explanation, sizeof(explanation),
-                "The share of accesses that do not find their key in the cache. Lower is better.%s",
-                sized ? " For capacities in bytes, simulate with --by bytes." : "");
+    if (objects != NULL && has_bound(grid)) {
+        add_bound(objects, grid);
+    }
+    text_format(
+        explanation, sizeof(explanation),
+        "The share of accesses that do not find their key in the cache. Lower is better.%s%s",
+        has_bound(grid) ? " belady knows the future: no policy gets below it." : "",
+        sized ? " For capacities in bytes, simulate with --by bytes." : "");
     draw_by_capacity(page, grid, objects, "Miss ratio by objects", explanation);
     if (grid->n_policies > 1) {
         draw_changes(page, grid);
@@ -311,8 +339,9 @@ static void write_grid(struct page *page, const struct grid *grid)
     if (objects != NULL &&
         (grid->n_policies <= LINES_COLUMNS_MAX || grid->n_capacities <= LINES_COLUMNS_MAX)) {
         lines_table(page, objects,
-                    grid->n_policies > 1 ? "Miss ratio, with the lowest at each capacity in bold"
-                                         : "Miss ratio");
+                    grid->n_policies > 1
+                        ? "Miss ratio, with the best policy at each capacity in bold"
+                        : "Miss ratio");
     }
     write_all_results(page, grid);
     free(objects);

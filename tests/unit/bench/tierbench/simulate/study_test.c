@@ -6,6 +6,7 @@
 #include "lib/whole_file.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -263,8 +264,57 @@ static void a_long_pipe_of_distinct_keys_takes_bounded_memory(void **state)
     assert_int_equal(json_integer_value(json_object_get(results, "keys")), 8000000);
     assert_int_equal(count_of("accesses"), 8001000);
     assert_int_equal(count_of("misses"), 8000000);
+    assert_says("notes", "belady is left out: the trace has more than 5000000 requests.");
     assert_int_equal(getrusage(RUSAGE_CHILDREN, &usage), 0);
     assert_in_range(usage.ru_maxrss, 1, 120 * 1024);
+}
+
+static json_int_t fewest_misses(size_t capacity)
+{
+    json_t *bound = json_array_get(json_object_get(results, "belady"), capacity);
+
+    assert_non_null(bound);
+    return json_integer_value(json_object_get(bound, "misses"));
+}
+
+static void belady_follows_the_rules_of_the_policies_and_stands_apart(void **state)
+{
+    whole_file_write_text(path, "a 1 r\nb 1 r\nc 1 r\nz 1 d\na 1 r\na 1 d\nb 1 r\nc 1 r\na 1 w\n");
+    simulate(path, "--policies=lru", "--capacities=2,3", "--rounds=3");
+    assert_int_equal(json_array_size(json_object_get(results, "results")), 2);
+    assert_int_equal(count_of("misses"), 7);
+    assert_int_equal(fewest_misses(0), 5);
+    assert_int_equal(fewest_misses(1), 3);
+    simulate(path, "--policies=lru", "--capacities=3", "--ignore=none");
+    assert_int_equal(fewest_misses(0), 4);
+    simulate(path, "--policies=lru", "--capacities=2", "--warmup=6");
+    assert_int_equal(fewest_misses(0), 2);
+    simulate(path, "--policies=lru,belady", "--capacities=2", "--by=bytes");
+    assert_int_equal(json_array_size(json_object_get(results, "belady")), 0);
+    assert_non_null(strstr(told, "belady is left out: it needs capacities in objects."));
+}
+
+static void assert_prints(const char *policies, const char *option, const char *words, bool wanted)
+{
+    struct process_result run = process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "simulate", path,
+                                                 "--capacities=2", policies, option, NULL);
+
+    assert_int_equal(run.status, 0);
+    if ((strstr(run.output, words) != NULL) != wanted) {
+        fail_msg("\"%s\" is %sin %s", words, wanted ? "not " : "", run.output);
+    }
+    process_result_free(&run);
+}
+
+static void belady_is_in_table_and_page_and_on_request_in_csv(void **state)
+{
+    whole_file_write_text(path, "a\nb\nc\na\nb\nc\n");
+    assert_prints("--policies=lru", "--format=table", "lru    belady\n", true);
+    assert_prints("--policies=lru", "--format=table", "1.000000  0.666667\n", true);
+    assert_prints("--policies=lru", "--report=/dev/stdout", ">belady</text>", true);
+    assert_prints("--policies=lru", "--format=csv", "belady", false);
+    assert_prints("--policies=belady,lru", "--format=csv",
+                  "\nbelady,objects,2,0.666667,6,4,0.666667,,,\n", true);
 }
 
 static void at_most_five_capacities_get_a_finding(void **state)
@@ -291,6 +341,8 @@ int main(void)
         cmocka_unit_test(each_round_is_the_run_with_its_seed),
         cmocka_unit_test(a_lead_is_told_from_noise),
         cmocka_unit_test(a_long_pipe_of_distinct_keys_takes_bounded_memory),
+        cmocka_unit_test(belady_follows_the_rules_of_the_policies_and_stands_apart),
+        cmocka_unit_test(belady_is_in_table_and_page_and_on_request_in_csv),
         cmocka_unit_test(at_most_five_capacities_get_a_finding),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

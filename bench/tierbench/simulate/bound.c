@@ -1,0 +1,103 @@
+/* See bound.h. Turns the trace into the key numbers that belady.h takes. One thread. */
+#include "tierbench/simulate/bound.h"
+
+#include "tierbench/base/ending.h"
+#include "tierbench/simulate/belady.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define REQUESTS_MAX       5000000
+#define REQUESTS_NAMED_MAX 200000000
+
+/* Gives each key a number. A delete ends the life of a number: the key's next request gets a new
+ * one, and so misses. Numbers begin at 1. */
+struct numbering {
+    uint32_t *slots; /* Open addressing; 0 is free. At most half of them are in use */
+    size_t n_slots;
+    uint64_t *hashes; /* By number */
+    uint32_t last;
+};
+
+#define DELETED (UINT32_C(1) << 31) /* A flag of a slot */
+
+uint64_t bound_requests_max(const struct study *study)
+{
+    return study->options->belady_named ? REQUESTS_NAMED_MAX : REQUESTS_MAX;
+}
+
+static uint32_t *slot_of(const struct numbering *numbering, uint64_t hash)
+{
+    size_t i = hash % numbering->n_slots;
+
+    while (numbering->slots[i] != 0 && numbering->hashes[numbering->slots[i] & ~DELETED] != hash) {
+        i = i + 1 < numbering->n_slots ? i + 1 : 0;
+    }
+    return &numbering->slots[i];
+}
+
+/* Returns the number of accesses, which it stores in `keys`. */
+static size_t number_view(struct numbering *numbering, const struct trace_view *view, bool deletes,
+                          uint32_t *keys)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < view->n; i++) {
+        uint32_t *slot = slot_of(numbering, view->hashes[i]);
+        if (view->ops[i] == 'd') {
+            *slot |= deletes && *slot != 0 ? DELETED : 0;
+            continue;
+        }
+        if (*slot == 0 || (*slot & DELETED) != 0) {
+            *slot = ++numbering->last;
+            numbering->hashes[*slot] = view->hashes[i];
+        }
+        keys[n++] = *slot;
+    }
+    return n;
+}
+
+/* Fills `keys` for all accesses, and counts those of the warm-up. */
+static int number_keys(const struct study *study, const struct trace *trace, uint32_t *keys,
+                       size_t *ret_warmup)
+{
+    struct numbering numbering = {.n_slots = 2 * trace->n_keys_all + 1};
+    struct trace_block *block = malloc(sizeof(*block));
+    size_t n = 0, warmup = 0;
+
+    numbering.slots = calloc(numbering.n_slots, sizeof(*numbering.slots));
+    numbering.hashes = calloc(trace->n_accesses + 1, sizeof(*numbering.hashes));
+    int error = block != NULL && numbering.slots != NULL && numbering.hashes != NULL ? 0 : -ENOMEM;
+    for (uint64_t from = 0; from < trace->n_requests && error == 0;) {
+        struct trace_view view;
+        bool warms = from < study->warmup;
+        error = trace_view(trace, from, warms ? study->warmup : trace->n_requests,
+                           1u << TRACE_HASHES | 1u << TRACE_OPS, block, &view);
+        if (error == 0) {
+            n += number_view(&numbering, &view, (study->ignores & SIMULATE_DELETES) == 0, keys + n);
+            warmup = warms ? n : warmup;
+            from += view.n;
+        }
+    }
+    free(numbering.hashes);
+    free(numbering.slots);
+    free(block);
+    *ret_warmup = warmup;
+    return error;
+}
+
+int bound_find(const struct study *study, const struct trace *trace, uint64_t *ret_misses)
+{
+    uint32_t *keys = calloc(trace->n_accesses, sizeof(*keys));
+    size_t warmup = 0;
+    int error = keys != NULL ? number_keys(study, trace, keys, &warmup) : -ENOMEM;
+
+    for (size_t c = 0; c < study->n_capacities && error == 0; c++) {
+        error = ending_signal() != 0
+                    ? -ECANCELED
+                    : belady_misses(keys, trace->n_accesses, warmup, study->capacities[c].simulated,
+                                    &ret_misses[c]);
+    }
+    free(keys);
+    return error;
+}
