@@ -3,7 +3,8 @@
  * A submit appends the job to a queue and wakes an idle thread. The thread takes the oldest job,
  * runs it and puts it into its inbox. It holds no lock while it waits for the disk. If all threads
  * are busy, the submit starts another one, up to the limit. This takes the caller some microseconds.
- * Long jobs have a queue of their own, and wait there while half of the threads have one.
+ * Long jobs have a queue of their own, and wait there while half of the threads have one. So do
+ * jobs for the cold disk, with a quarter.
  *
  * Failures: if a thread cannot be started, the others do its work; without any thread the submit
  * fails. */
@@ -23,6 +24,7 @@ struct worker {
 struct job_queue {
     struct reader_job *first;
     struct reader_job **tail;
+    size_t n_running;
 };
 
 struct reader_pool {
@@ -31,7 +33,7 @@ struct reader_pool {
     pthread_cond_t cond;
     struct job_queue jobs;
     struct job_queue long_jobs;
-    size_t n_long; /* Long jobs that run */
+    struct job_queue cold_jobs;
     size_t n_queued;
     size_t n_idle;
     bool stop;
@@ -114,22 +116,36 @@ struct reader_job *reader_inbox_wait(struct reader_inbox *inbox)
 
 /* ---- Threads ---- */
 
-/* The caller holds the mutex. NULL: there is no job, or there are long ones only, and enough of them
- * run. */
+static struct job_queue *queue_of(struct reader_pool *pool, const struct reader_job *job)
+{
+    return job->is_cold ? &pool->cold_jobs : job->is_long ? &pool->long_jobs : &pool->jobs;
+}
+
+static bool queue_is_due(const struct job_queue *queue, size_t n_running_max)
+{
+    return queue->first != NULL && (queue->n_running == 0 || queue->n_running < n_running_max);
+}
+
+/* The caller holds the mutex. NULL: there is no job, or enough jobs of its kind run. */
 static struct reader_job *job_take(struct reader_pool *pool)
 {
-    bool is_long = pool->jobs.first == NULL;
-    struct job_queue *queue = is_long ? &pool->long_jobs : &pool->jobs;
-    struct reader_job *job = queue->first;
-    if (job == NULL || (is_long && pool->n_long > 0 && pool->n_long >= pool->n_workers_max / 2)) {
-        return NULL;
+    struct job_queue *queue = &pool->jobs;
+    if (queue->first == NULL) {
+        queue = &pool->cold_jobs;
+        if (!queue_is_due(queue, pool->n_workers_max / 4)) {
+            queue = &pool->long_jobs;
+            if (!queue_is_due(queue, pool->n_workers_max / 2)) {
+                return NULL;
+            }
+        }
     }
+    struct reader_job *job = queue->first;
     queue->first = job->next;
     if (queue->first == NULL) {
         queue->tail = &queue->first;
     }
     pool->n_queued--;
-    pool->n_long += is_long;
+    queue->n_running++;
     return job;
 }
 
@@ -149,12 +165,12 @@ static void *pool_worker_run(void *argument)
         if (job == NULL) {
             break;
         }
-        bool is_long = job->is_long;
+        struct job_queue *queue = queue_of(pool, job);
         pthread_mutex_unlock(&pool->mutex);
         job->run(job, worker->snapshot);
         inbox_put(job->inbox, job);
         pthread_mutex_lock(&pool->mutex);
-        pool->n_long -= is_long;
+        queue->n_running--;
     }
     pthread_mutex_unlock(&pool->mutex);
     return NULL;
@@ -186,7 +202,7 @@ bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job)
     }
     bool taken = pool->n_workers > 0;
     if (taken) {
-        struct job_queue *queue = job->is_long ? &pool->long_jobs : &pool->jobs;
+        struct job_queue *queue = queue_of(pool, job);
         job->inbox->n_away++;
         *queue->tail = job;
         queue->tail = &job->next;
@@ -210,6 +226,7 @@ int reader_pool_open(struct warm *warm, unsigned threads_max, struct reader_pool
     pool->warm = warm;
     pool->jobs.tail = &pool->jobs.first;
     pool->long_jobs.tail = &pool->long_jobs.first;
+    pool->cold_jobs.tail = &pool->cold_jobs.first;
     pool->n_workers_max = threads_max;
     pthread_mutex_init(&pool->mutex, NULL);
     pthread_cond_init(&pool->cond, NULL);

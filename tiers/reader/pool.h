@@ -23,6 +23,7 @@ struct reader_job {
     /* Called on the reader's thread when it takes the job out of the inbox. */
     void (*returned)(struct reader_job *job);
     bool is_long; /* Takes much longer than a look-up. Half of the threads stay free of such jobs */
+    bool is_cold; /* May wait for the cold disk. Such jobs get a quarter of the threads */
 };
 
 /* Jobs that have run, oldest first. One thread owns the inbox. */
