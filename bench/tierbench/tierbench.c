@@ -6,6 +6,7 @@
 #include "tierbench/replay/replay.h"
 #include "tierbench/run/run.h"
 #include "tierbench/simulate/simulate.h"
+#include "tierbench/tiers/command.h"
 #include "tierkv/version.h"
 
 #include <stdio.h>
@@ -17,6 +18,7 @@ static const struct command {
     const char *help;
 } commands[] = {
     {"simulate", simulate_main, "Compare the miss ratios of eviction policies on a trace."},
+    {"tiers", placement_main, "Compare placement rules by the reads that reach each tier."},
     {"run", run_main, "Measure the tier engine on this machine's disks."},
     {"replay", replay_main, "Measure a running cluster over HTTP/2."},
     {"compare", compare_main, "Tell real differences between two saved results from noise."},

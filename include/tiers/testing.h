@@ -1,7 +1,9 @@
-/* For tests and benchmarks of programs that embed libtiers: imitates a slow disk, or a system
- * without io_uring. */
+/* For tests and benchmarks of programs that embed libtiers: imitates a slow disk or a system
+ * without io_uring, and runs an engine under a virtual clock. */
 #ifndef TIERS_TESTING_H
 #define TIERS_TESTING_H
+
+#include "tiers/tiers.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,6 +28,26 @@ void tiers_cold_model_set(const struct tiers_disk_model *model);
 /* True: engines opened from now on do without io_uring, as on a system that refuses it. Threads
  * then read and write their cold segments. */
 void tiers_io_uring_refuse(bool refuse);
+
+/* As tiers_open, for a simulation on one thread under the clock `now_ms` of the options. The engine
+ * starts no background threads, so the same calls give the same placement. It does not sync its
+ * index: a power cut may destroy the data. */
+int tiers_simulation_open(const struct tiers_options *options, struct tiers **ret_tiers,
+                          char *error_text, size_t error_text_size);
+
+/* Does the background work that is due by the clock. Call it before each request, outside a
+ * group. */
+void tiers_simulation_step(struct tiers *tiers);
+
+struct tiers_cold_traffic {
+    uint64_t seeks; /* As in tiers_disk_model */
+    uint64_t read_bytes;
+    uint64_t written_bytes;
+};
+
+/* Adds all work on cold segments of the process to `traffic`, which is borrowed. The calling thread
+ * then reads and writes them itself, and skips their syncs. Only for simulations. NULL ends it. */
+void tiers_cold_traffic_count(struct tiers_cold_traffic *traffic);
 
 #ifdef __cplusplus
 }

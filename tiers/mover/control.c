@@ -145,7 +145,10 @@ void mover_control_step(struct mover *mover)
     heat_age(tiers->heat, elapsed_ms);
     struct warm_usage in_warm;
     warm_usage(tiers->warm, &in_warm);
-    residency_step(&tiers->residency, in_warm.file_bytes, memory_available_bytes());
+    /* A simulation has thousands of windows in a real second: too many to ask the kernel. */
+    if (mover->asleep_until_ms == 0) {
+        residency_step(&tiers->residency, in_warm.file_bytes, memory_available_bytes());
+    }
 
     struct controller_window window;
     struct controller_thresholds thresholds;

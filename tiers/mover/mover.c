@@ -175,6 +175,19 @@ static uint64_t longest_sleep_ms(struct mover *mover)
     return ms > 0 ? ms : 1;
 }
 
+void mover_simulate(struct mover *mover)
+{
+    assert(!mover->threaded);
+    uint64_t now_ms = engine_now_ms(mover->tiers);
+    if (mover->requests.woken || now_ms >= mover->asleep_until_ms) {
+        mover->asleep_until_ms = UINT64_MAX;
+        while (mover_step(mover)) {
+        }
+        mover->requests.woken = false;
+        mover->asleep_until_ms = now_ms + longest_sleep_ms(mover);
+    }
+}
+
 static void *mover_run(void *argument)
 {
     pthread_setname_np(pthread_self(), "tiers mover");

@@ -39,5 +39,7 @@ void mover_placement(struct mover *mover, struct tiers_placement *placement);
 
 /* Mover thread, or a test without one. Does one step. True: there is more to do at once. */
 bool mover_step(struct mover *mover);
+/* Without a thread. Does what the thread would do now: nothing while it would sleep. */
+void mover_simulate(struct mover *mover);
 
 #endif

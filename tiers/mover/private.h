@@ -30,6 +30,7 @@ struct mover {
     unsigned batches_since_flush; /* Demoted since then, so that all work gets its turn */
     unsigned batches_since_compaction;
     unsigned steps_since_scrub;
+    uint64_t asleep_until_ms; /* For mover_simulate; 0: not simulated */
 
     struct mover_deputy deputy;
     struct mover_requests requests;

@@ -42,7 +42,6 @@ int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader)
     }
     memset(reader, 0, sizeof(*reader));
     reader->tiers = tiers;
-    reader->sample = (uintptr_t)reader; /* Another sequence for each reader */
     reader->sample_in = 1;
     reader->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     reader_inbox_open(&reader->inbox, reader->event_fd);
@@ -63,6 +62,8 @@ int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader)
     reader->next = tiers->readers;
     if (reader->next != NULL) {
         reader->next->previous = reader;
+        /* Another sequence for each further reader. That of a simulation's only one is fixed. */
+        reader->sample = (uintptr_t)reader;
     }
     tiers->readers = reader;
     pthread_mutex_unlock(&tiers->registry_mutex);

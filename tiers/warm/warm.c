@@ -569,3 +569,8 @@ uint64_t warm_segment_next_id(struct warm *warm)
     pthread_mutex_unlock(&warm->mutex);
     return next;
 }
+
+void warm_sync_skip(struct warm *warm)
+{
+    (void)mdb_env_set_flags(warm->env, MDB_NOSYNC, 1); /* Fails only for other flags */
+}

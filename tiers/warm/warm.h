@@ -78,6 +78,8 @@ uint64_t warm_write_pages_max(struct warm *warm);
 /* Memory that the changed pages of a transaction may take, from the next commit on. The least is 16
  * MiB, which is also the default. Call it before other threads use the index. */
 void warm_write_memory_set(struct warm *warm, uint64_t bytes);
+/* For simulations: commits skip their fsync from now on. */
+void warm_sync_skip(struct warm *warm);
 uint64_t warm_page_bytes(const struct warm *warm);
 /* Any thread. An id above those of all segments so far. */
 uint64_t warm_segment_next_id(struct warm *warm);

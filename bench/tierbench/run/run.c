@@ -12,11 +12,11 @@
 
 #include "tierbench/base/pace.h"
 #include "tierbench/base/results.h"
+#include "tierbench/base/scratch.h"
 #include "tierbench/run/engine.h"
 #include "tierbench/run/files.h"
 
 #include <errno.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
@@ -25,7 +25,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -38,45 +37,6 @@ struct rounds {
     sigset_t signals; /* Blocked during the rounds */
     sigset_t mask;    /* Before that */
 };
-
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *place)
-{
-    (void)status;
-    (void)type;
-    (void)place;
-    return remove(path);
-}
-
-static void remove_folder(const char *path)
-{
-    if (nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS) != 0) {
-        fprintf(stderr, "tierbench: cannot remove %s: %s\n", path, strerror(errno));
-    }
-}
-
-/* Makes a new folder in the first of the two paths that is not empty, or else in the folder for
- * temporary files. */
-static int make_folder(const char *first, const char *second, char ret_path[PATH_MAX])
-{
-    const char *temporary = getenv("TMPDIR");
-    const char *parent = first[0] != '\0' ? first : second;
-
-    if (parent[0] == '\0') {
-        parent = temporary != NULL ? temporary : "/tmp";
-    } else if (mkdir(parent, 0777) != 0 && errno != EEXIST) {
-        goto fail;
-    }
-    int n = snprintf(ret_path, PATH_MAX, "%s/tierbench.XXXXXX", parent);
-    if (n < 0 || n >= PATH_MAX) {
-        errno = ENAMETOOLONG;
-    } else if (mkdtemp(ret_path) != NULL) {
-        return 0;
-    }
-
-fail:
-    fprintf(stderr, "tierbench: %s: %s\n", parent, strerror(errno));
-    return -1;
-}
 
 /* Returns the signals that ask for the end, and SIGCHLD. Leaves out signals that the caller had
  * ignored. */
@@ -167,10 +127,10 @@ static void run_policy(const struct rounds *rounds, const char *policy, uint64_t
     char warm_dir[PATH_MAX], cold_dir[PATH_MAX];
 
     memset(rounds->result, 0, sizeof(*rounds->result));
-    if (make_folder(options->warm_dir, options->dir, warm_dir) != 0) {
+    if (scratch_make(options->warm_dir, options->dir, warm_dir) != 0) {
         return;
     }
-    if (make_folder(options->cold_dir, options->dir, cold_dir) == 0) {
+    if (scratch_make(options->cold_dir, options->dir, cold_dir) == 0) {
         pid_t parent = getpid(), child = fork();
         if (child == 0) {
             child_begin(parent, &rounds->mask);
@@ -183,9 +143,9 @@ static void run_policy(const struct rounds *rounds, const char *policy, uint64_t
         } else {
             wait_for(child, policy, &rounds->signals);
         }
-        remove_folder(cold_dir);
+        scratch_remove(cold_dir);
     }
-    remove_folder(warm_dir);
+    scratch_remove(warm_dir);
 }
 
 /* Runs each policy that has not failed so far. The outcome of one that fails becomes empty.

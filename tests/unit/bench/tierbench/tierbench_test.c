@@ -30,6 +30,7 @@ static void help_fits_into_80_columns(void **state)
 {
     assert_help_fits("--help");
     assert_help_fits("simulate");
+    assert_help_fits("tiers");
     assert_help_fits("run");
     assert_help_fits("replay");
     assert_help_fits("compare");

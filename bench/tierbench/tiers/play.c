@@ -1,0 +1,236 @@
+/* See play.h. Requests and moves take no time on the clock, and the mover wakes as often as its
+ * thread would. Values are random bytes, so that their size is the same in each tier. */
+#include "tierbench/tiers/play.h"
+
+#include "tierbench/base/ending.h"
+#include "tierbench/base/scratch.h"
+#include "tierbench/run/process_usage.h"
+#include "tiers/testing.h"
+
+#include <stdlib.h>
+
+#define CLOCK_START_MS 1000
+#define LOAD_GROUP     64  /* Keys in one group while loading */
+#define SIZE_SAMPLES   256 /* Of the number of values on the SSD */
+
+struct play {
+    const struct placement_options *options;
+    struct source *source;
+    struct tiers *tiers;
+    struct tiers_reader *reader;
+    struct tiers_cold_traffic traffic;
+    struct workload_random random;
+    unsigned char *value;
+    uint64_t now_ms;
+    uint64_t index;
+    int error; /* Of the engine's background work */
+};
+
+static uint64_t play_clock(void *context)
+{
+    return ((const struct play *)context)->now_ms;
+}
+
+static void on_failed(void *context, int error, const char *detail)
+{
+    (void)detail;
+    ((struct play *)context)->error = error;
+}
+
+/* A full disk only pauses the engine, but it would falsify the figures. */
+static void on_event(void *context, enum tiers_event_level level, const char *event,
+                     const char *detail)
+{
+    if (level != TIERS_EVENT_INFO) {
+        fprintf(stderr, "tierbench: %s: %s\n", event, detail);
+    }
+    if (level == TIERS_EVENT_ERROR) {
+        ((struct play *)context)->error = TIERS_IO;
+    }
+}
+
+/* Puts or deletes the keys [first, end) in one group. */
+static int write_keys(struct play *play, uint64_t first, uint64_t end, bool put)
+{
+    char key[WORKLOAD_KEY_BYTES + 1];
+    bool existed;
+    int error = 0;
+
+    tiers_apply_begin(play->tiers, ++play->index);
+    for (uint64_t number = first; number < end && error == 0; number++) {
+        uint64_t revision = tiers_revision_next(play->tiers);
+        uint32_t bytes = source_value_bytes(play->source, number);
+        workload_key(number, key);
+        if (put) {
+            workload_random_fill(&play->random, play->value, (bytes + 7) & ~7u);
+            error = tiers_put(play->tiers, TIERS_SPACE_USER, key, WORKLOAD_KEY_BYTES, play->value,
+                              bytes, 0, 0, revision);
+        } else {
+            error = tiers_delete(play->tiers, TIERS_SPACE_USER, key, WORKLOAD_KEY_BYTES, revision,
+                                 &existed);
+        }
+    }
+    tiers_apply_end(play->tiers);
+    return error;
+}
+
+static int read_key(struct play *play, uint64_t number)
+{
+    char key[WORKLOAD_KEY_BYTES + 1];
+    const struct tiers_record *record = NULL;
+
+    workload_key(number, key);
+    int error =
+        tiers_reader_get_wait(play->reader, TIERS_SPACE_USER, key, WORKLOAD_KEY_BYTES, &record);
+    if (error == 0) {
+        tiers_record_release(record);
+    }
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+/* Lets the mover work. Returns 0 to go on. */
+static int step(struct play *play)
+{
+    tiers_simulation_step(play->tiers);
+    return ending_signal() != 0 ? TIERS_STOPPED : play->error;
+}
+
+static int load(struct play *play)
+{
+    uint64_t keys = play->source->keys;
+    int error = 0;
+
+    for (uint64_t first = 0; first < keys && error == 0; first += LOAD_GROUP) {
+        error =
+            write_keys(play, first, keys - first < LOAD_GROUP ? keys : first + LOAD_GROUP, true);
+        error = error != 0 ? error : step(play);
+    }
+    return error != 0 ? error : tiers_flush(play->tiers);
+}
+
+/* The counters so far, in the fields of a row. */
+static struct placement_row totals(const struct play *play)
+{
+    struct tiers_stats stats;
+    struct process_usage usage;
+
+    tiers_stats(play->tiers, &stats);
+    process_usage(&usage);
+    return (struct placement_row){
+        .hot_reads = stats.hits_hot,
+        .warm_reads = stats.hits_warm,
+        .cold_reads = stats.hits_cold,
+        .seeks = play->traffic.seeks,
+        .promoted_bytes = stats.promoted_warm_bytes,
+        .demoted_bytes = stats.demoted_bytes,
+        .warm_written_bytes =
+            usage.io_known ? usage.written_bytes - play->traffic.written_bytes : 0,
+        .cold_written_bytes = play->traffic.written_bytes};
+}
+
+static void row_fill(struct placement_row *row, struct placement_row before,
+                     struct placement_row after)
+{
+    row->engine = true;
+    row->hot_reads = after.hot_reads - before.hot_reads;
+    row->warm_reads = after.warm_reads - before.warm_reads;
+    row->cold_reads = after.cold_reads - before.cold_reads;
+    row->seeks = after.seeks - before.seeks;
+    row->promoted_bytes = after.promoted_bytes - before.promoted_bytes;
+    row->demoted_bytes = after.demoted_bytes - before.demoted_bytes;
+    row->warm_written_bytes = after.warm_written_bytes - before.warm_written_bytes;
+    row->cold_written_bytes = after.cold_written_bytes - before.cold_written_bytes;
+}
+
+static int measure(struct play *play, struct placement_row *row)
+{
+    const double rate = play->options->rate;
+    const uint64_t half = play->source->requests_max / 2, stride = half / SIZE_SAMPLES + 1;
+    struct placement_row before = {0};
+    struct source_cursor cursor;
+    struct source_request request;
+    uint64_t values = 0, samples = 0;
+    int error = 0;
+
+    source_rewind(play->source);
+    source_cursor_init(&cursor, 0);
+    for (uint64_t i = 0; error == 0 && source_next(play->source, &cursor, &request); i++) {
+        play->now_ms = CLOCK_START_MS +
+                       (rate > 0 ? (uint64_t)((double)i * 1000 / rate) : request.time_us / 1000);
+        error = step(play);
+        if (i == half) {
+            before = totals(play);
+        }
+        if (i >= half && (i - half) % stride == 0) {
+            struct tiers_stats stats;
+            tiers_stats(play->tiers, &stats);
+            values += stats.warm_keys - stats.cold_keys;
+            samples++;
+        }
+        if (error == 0) {
+            error = request.op == 'r'
+                        ? read_key(play, request.key)
+                        : write_keys(play, request.key, request.key + 1, request.op == 'w');
+        }
+    }
+    row_fill(row, before, totals(play));
+    row->warm_values = samples > 0 ? values / samples : 0;
+    return error;
+}
+
+static int play_in(struct play *play, const char *dir, struct placement_row *row)
+{
+    struct tiers_options engine;
+    char text[512] = "";
+
+    tiers_options_init(&engine);
+    engine.warm_dir = dir;
+    engine.cold_dir = dir;
+    engine.hot_bytes = play->options->hot_bytes;
+    engine.warm_bytes = play->options->warm_bytes;
+    engine.curve_off = true;
+    engine.context = play;
+    engine.on_event = on_event;
+    engine.on_failed = on_failed;
+    engine.now_ms = play_clock;
+    int error = tiers_simulation_open(&engine, &play->tiers, text, sizeof(text));
+    if (error != 0) {
+        fprintf(stderr, "tierbench: %s\n", text);
+        return -1;
+    }
+    error = tiers_reader_open(play->tiers, &play->reader);
+    if (error == 0) {
+        error = load(play);
+        error = error != 0 ? error : measure(play, row);
+        tiers_reader_close(play->reader);
+    }
+    (void)tiers_close(play->tiers); /* The data is not needed again */
+    if (error != 0 && ending_signal() == 0) {
+        fprintf(stderr, "tierbench: %s: %s\n", row->placement, tiers_strerror(error));
+    }
+    return error != 0 ? -1 : 0;
+}
+
+int placement_play(const struct placement_options *options, struct source *source,
+                   struct placement_row *row)
+{
+    struct play play = {.options = options, .source = source, .now_ms = CLOCK_START_MS};
+    char dir[PATH_MAX];
+
+    if (scratch_make(options->dir, "", dir) != 0) {
+        return -1;
+    }
+    int error = -1;
+    workload_random_init(&play.random, 1);
+    play.value = malloc(source_value_bytes_max(source) + sizeof(uint64_t));
+    if (play.value == NULL) {
+        fputs("tierbench: out of memory\n", stderr);
+    } else {
+        tiers_cold_traffic_count(&play.traffic);
+        error = play_in(&play, dir, row);
+        tiers_cold_traffic_count(NULL);
+    }
+    free(play.value);
+    scratch_remove(dir);
+    return error;
+}

@@ -1,0 +1,122 @@
+/* `tierbench tiers` as its user meets it: the rows of traces whose figures are known. */
+#include "lib/test.h"
+
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+
+#include <jansson.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define TIMEOUT_MS 300000
+#define PATH_BYTES (TEMP_FOLDER_PATH_BYTES + 32)
+#define LOOP_KEYS  400
+#define LOOPS      12
+
+static char trace_path[PATH_BYTES];
+
+/* Runs with the arguments up to NULL. */
+#define tiers(...)                                                                                 \
+    process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "tiers", "--dir", temp_folder, __VA_ARGS__)
+
+/* Writes a trace that goes round its keys. Each round has the next of `ops`, in turn. */
+static void loop_write(const char *ops)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/loop.txt", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    for (size_t i = 0; i < (size_t)LOOPS * LOOP_KEYS; i++) {
+        fprintf(file, "%zu 1 %c\n", 1 + i % LOOP_KEYS, ops[i / LOOP_KEYS % strlen(ops)]);
+    }
+    assert_int_equal(fclose(file), 0);
+}
+
+/* The SSD has room for about half of the values, and memory for a quarter. */
+static json_t *loop_play(const char *rate)
+{
+    struct process_result result = tiers(trace_path, "--rate", rate, "--value-bytes", "8000",
+                                         "--warm-bytes", "1700KiB", "--format", "json", NULL);
+    assert_string_equal(result.errors, "");
+    assert_int_equal(result.status, 0);
+    json_t *results = json_loads(result.output, 0, NULL);
+    assert_non_null(results);
+    process_result_free(&result);
+    return results;
+}
+
+static double figure(const json_t *results, const char *placement, const char *name)
+{
+    const json_t *rows = json_object_get(results, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (strcmp(json_string_value(json_object_get(row, "placement")), placement) == 0) {
+            assert_true(json_is_number(json_object_get(row, name)));
+            return json_number_value(json_object_get(row, name));
+        }
+    }
+    fail_msg("no row %s", placement);
+    return 0;
+}
+
+static void a_loop_defeats_lru_but_not_belady(void **state)
+{
+    loop_write("r");
+    json_t *results = loop_play("500");
+    double held = figure(results, "default", "warm_values");
+    double cold = figure(results, "default", "cold_share");
+    assert_in_range(held, LOOP_KEYS / 3, LOOP_KEYS * 2 / 3);
+    assert_true(figure(results, "lru", "warm_values") == held);
+    assert_true(figure(results, "lru", "cold_share") == 1);
+    assert_true(fabs(figure(results, "belady", "warm_share") - held / LOOP_KEYS) < 0.01);
+    assert_int_equal(figure(results, "default", "reads"), LOOPS / 2 * LOOP_KEYS);
+    assert_true(fabs(cold + figure(results, "default", "warm_share") +
+                     figure(results, "default", "hot_share") - 1) < 1e-9);
+    assert_true(cold > 0.2);
+    assert_true(figure(results, "default", "seeks") > cold * LOOPS / 4 * LOOP_KEYS);
+    json_decref(results);
+}
+
+/* Of each four rounds, only one reads existing keys. */
+static void writes_and_deletes_count_alike_in_all_rows_and_runs(void **state)
+{
+    loop_write("drwr");
+    json_t *first = loop_play("50");
+    json_t *second = loop_play("50");
+    assert_int_equal(figure(first, "default", "reads"), 2 * LOOP_KEYS);
+    assert_int_equal(figure(first, "lru", "reads"), 2 * LOOP_KEYS);
+    assert_int_equal(figure(first, "belady", "reads"), 2 * LOOP_KEYS);
+    assert_true(fabs(figure(first, "belady", "warm_share") -
+                     figure(first, "belady", "warm_values") / LOOP_KEYS) < 0.01);
+    assert_true(figure(first, "default", "demoted_bytes") > 0);
+    assert_true(figure(first, "default", "cold_written_bytes") >
+                figure(first, "default", "demoted_bytes"));
+    assert_true(json_equal(json_object_get(first, "rows"), json_object_get(second, "rows")));
+    json_decref(first);
+    json_decref(second);
+}
+
+static void the_table_has_the_rows_and_a_missing_trace_is_refused(void **state)
+{
+    struct process_result result = tiers("--generate", "zipf:keys=100,requests=1000", NULL);
+    assert_int_equal(result.status, 0);
+    assert_non_null(strstr(result.output, "\ndefault    100.00   0.00   0.00    100.0 "));
+    assert_non_null(strstr(result.output, "\nbelady       0.00 100.00   0.00    100.0\n"));
+    process_result_free(&result);
+    result = tiers(NULL);
+    assert_int_equal(result.status, 2);
+    assert_string_equal(result.errors, "tierbench: give a trace file or --generate\n");
+    process_result_free(&result);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, temp_folder_set_up, temp_folder_tear_down)
+        TEST(a_loop_defeats_lru_but_not_belady),
+        TEST(writes_and_deletes_count_alike_in_all_rows_and_runs),
+        TEST(the_table_has_the_rows_and_a_missing_trace_is_refused),
+#undef TEST
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
