@@ -200,6 +200,7 @@ void tiers_apply_end(struct tiers *tiers)
     if (tiers->apply_error == 0) {
         pthread_mutex_lock(&tiers->position_mutex);
         tiers->applied = tiers->applying;
+        atomic_store_explicit(&tiers->revision, tiers->applied.revision, memory_order_release);
         pthread_mutex_unlock(&tiers->position_mutex);
         closed = generation_close_if_due(tiers);
     }
@@ -421,6 +422,11 @@ void tiers_position_durable(struct tiers *tiers, struct tiers_position *ret_posi
     pthread_mutex_lock(&tiers->position_mutex);
     *ret_position = tiers->durable;
     pthread_mutex_unlock(&tiers->position_mutex);
+}
+
+uint64_t tiers_revision_applied(const struct tiers *tiers)
+{
+    return atomic_load_explicit(&tiers->revision, memory_order_acquire);
 }
 
 uint64_t tiers_revision_deleted(const struct tiers *tiers)

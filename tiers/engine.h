@@ -108,6 +108,7 @@ struct tiers {
     void *changed_context;
 
     _Atomic uint64_t deletion; /* See tiers_revision_deleted */
+    _Atomic uint64_t revision; /* Of `applied`, for readers without the mutex */
 
     pthread_mutex_t position_mutex;
     struct tiers_position applied;

@@ -401,6 +401,7 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         tiers->options.policy = NULL;
         warm_position(tiers->warm, &tiers->durable);
         tiers->applied = tiers->durable;
+        atomic_store(&tiers->revision, tiers->applied.revision);
         tiers->applying = tiers->durable;
         error = mover_thread ? mover_start(tiers->mover) : 0;
         if (error == 0 && mover_thread) {

@@ -349,6 +349,8 @@ struct tiers_position {
  * thread. */
 void tiers_position_applied(struct tiers *tiers, struct tiers_position *ret_position);
 void tiers_position_durable(struct tiers *tiers, struct tiers_position *ret_position);
+/* The revision of tiers_position_applied alone. It takes no lock. */
+uint64_t tiers_revision_applied(const struct tiers *tiers);
 
 /* The revision of the last deletion in the user space since tiers_open, also in a group that is
  * still open; 0: none. A key that a read has just missed was absent at every revision from this one

@@ -27,7 +27,7 @@ struct grpc_front {
     h2o_linklist_t awake; /* Sessions with something to do in this turn */
     struct deadlines deadlines;
     struct grpc_stream *spares[SPARE_CLASSES]; /* By room for the endpoint's own */
-    size_t n_spares;
+    size_t spares_bytes;
     struct text dropped; /* What endpoints send after the end of a call */
     size_t message_bytes_max;
     bool stopping;

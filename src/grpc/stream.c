@@ -17,7 +17,7 @@
 /* The endpoints' own is rounded up to these steps, so that streams can serve other methods. Larger ones are not
  * kept. */
 #define SPARE_STEP_BYTES 512
-#define SPARES_MAX       256
+#define SPARES_BYTES_MAX (3u << 20)
 /* A spare stream keeps texts up to this size. */
 #define SPARE_TEXT_BYTES_MAX 4096
 /* What one stream costs in libnghttp2, about. */
@@ -36,6 +36,12 @@
 
 /* ---- Memory ---- */
 
+static size_t stream_bytes(const struct grpc_stream *stream)
+{
+    return sizeof(*stream) + stream->spare_class * SPARE_STEP_BYTES + stream->in.text.capacity +
+           stream->out.capacity;
+}
+
 static struct grpc_stream *stream_allocate(struct grpc_front *front, size_t own_bytes)
 {
     const unsigned class = (unsigned)((own_bytes + SPARE_STEP_BYTES - 1) / SPARE_STEP_BYTES);
@@ -44,7 +50,7 @@ static struct grpc_stream *stream_allocate(struct grpc_front *front, size_t own_
     if (stream != NULL) {
         struct text in = stream->in.text, out = stream->out;
         front->spares[class] = stream->next_spare;
-        front->n_spares--;
+        front->spares_bytes -= stream_bytes(stream);
         memset(stream, 0, offsetof(struct grpc_stream, own) + own_bytes);
         stream->in.text = in;
         stream->out = out;
@@ -91,7 +97,7 @@ static void stream_release(struct grpc_stream *stream)
     inset_drop(stream);
     room_leave(&stream->in_room);
     free(stream->reason.bytes);
-    if (class >= SPARE_CLASSES || front->n_spares == SPARES_MAX) {
+    if (class >= SPARE_CLASSES || front->spares_bytes >= SPARES_BYTES_MAX) {
         stream_free(stream);
         return;
     }
@@ -99,7 +105,7 @@ static void stream_release(struct grpc_stream *stream)
     text_empty(&stream->out);
     stream->next_spare = front->spares[class];
     front->spares[class] = stream;
-    front->n_spares++;
+    front->spares_bytes += stream_bytes(stream);
 }
 
 void grpc_stream_spares_free(struct grpc_front *front)
@@ -117,8 +123,7 @@ void grpc_stream_spares_free(struct grpc_front *front)
 static void stream_count(struct grpc_stream *stream)
 {
     struct grpc_session *session = stream->session;
-    const size_t held = sizeof(*stream) + stream->spare_class * SPARE_STEP_BYTES +
-                        HTTP2_STREAM_BYTES + stream->in.text.capacity + stream->out.capacity;
+    const size_t held = stream_bytes(stream) + HTTP2_STREAM_BYTES;
     /* The part that has left is freed only with the rest. */
     const size_t unsent = grpc_stream_unsent(stream) > 0 ? stream->message_at : 0;
     const bool receiving = !stream->ended && !stream->input_ended &&

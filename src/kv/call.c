@@ -21,9 +21,11 @@ void kv_attempt(struct kv_call *call, kv_resume *again)
     }
     blob_release(call->page.blob);
     call->page = (struct kv_page){0};
-    arena_clear(&call->work);
-    arena_clear(&call->read);
-    arena_clear(&call->scratch);
+    if (call->work.bytes + call->read.bytes + call->scratch.bytes > 0) {
+        arena_clear(&call->work);
+        arena_clear(&call->read);
+        arena_clear(&call->scratch);
+    }
     call->again = again;
 }
 
@@ -102,10 +104,7 @@ enum kv_step kv_fail_memory(struct kv_call *call)
 
 uint64_t kv_applied(const struct kv_call *call)
 {
-    struct tiers_position position;
-
-    tiers_position_applied(call->tiers, &position);
-    return position.revision;
+    return tiers_revision_applied(call->tiers);
 }
 
 uint64_t kv_floor(const struct kv_call *call)

@@ -356,10 +356,18 @@ static enum kv_step key_found(struct kv_call *call)
                    ? rows_continue(call)
                    : fetch_end(call, fetch->is_lost);
     }
-    const bool has_room = row_add(call, row_of_record(record));
+    struct kv_row row = row_of_record(record);
+    fetch->rest.empty = true;
+    if (fetch->borrows) {
+        row.value.n = fetch->values ? row.value.n : 0;
+        fetch->bytes = row.key.n + row.value.n;
+        fetch->rows = (struct kv_rows){
+            .rows = arena_copy(&call->arena, &row, sizeof(row)), .n = 1, .capacity = 1};
+        return fetch->rows.rows != NULL ? rows_continue(call) : kv_fail_memory(call);
+    }
+    const bool has_room = row_add(call, row);
     tiers_record_release(record);
     call->record = NULL;
-    fetch->rest.empty = true;
     return has_room ? rows_continue(call) : kv_fail_memory(call);
 }
 

@@ -13,6 +13,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* See kv_list.takes_row. */
+#define ROW_BYTES_SMALL 4096
+
 /* In call->arena. */
 struct listing {
     bool is_key;
@@ -268,6 +271,9 @@ static enum kv_step page_fetched(struct kv_call *call)
 {
     struct listing *listing = call->listing;
     const struct fetch *fetch = &call->fetch;
+    const bool encodes =
+        listing->list.encode != NULL &&
+        !(listing->list.takes_row && listing->rest.single && fetch->bytes <= ROW_BYTES_SMALL);
     struct kv_result selected;
 
     if (fetch->is_lost) {
@@ -279,19 +285,20 @@ static enum kv_step page_fetched(struct kv_call *call)
         .n = selected.kvs.n,
         .count = selected.count,
         .more = listing->list.counts ? selected.more : fetch->next.n > 0,
-        .next = {arena_copy(&call->work, fetch->next.at, fetch->next.n), fetch->next.n},
+        .next = {fetch->next.n > 0 ? arena_copy(&call->work, fetch->next.at, fetch->next.n) : "",
+                 fetch->next.n},
         .revision = fetch->revision,
         .present = fetch->present,
         .is_exact = !fetch->is_inexact};
     if (call->page.next.at == NULL ||
-        (listing->list.encode != NULL && (call->page.blob = blob_new(&call->account)) == NULL)) {
+        (encodes && (call->page.blob = blob_new(&call->account)) == NULL)) {
         return kv_fail_memory(call);
     }
     if (listing->list.folds_last && listing->list.separator.n > 0 && call->page.n > 1) {
         qsort(call->page.rows.rows, call->page.n, sizeof(struct kv_row), folded_last_compare);
     }
     listing->encoded = 0;
-    return listing->list.encode != NULL ? page_encode(call) : page_finish(call);
+    return encodes ? page_encode(call) : page_finish(call);
 }
 
 static enum kv_step page_fetch(struct kv_call *call)
@@ -312,6 +319,7 @@ static enum kv_step page_fetch(struct kv_call *call)
                        .bytes_max = list->bytes_max,
                        .counts = list->counts,
                        .wants_absence = true,
+                       .borrows = list->takes_row,
                        .ignores_changes = list->accepts_inexact && call->losses > 1,
                        .then = page_fetched};
     return fetch_begin(call);

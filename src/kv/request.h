@@ -50,17 +50,18 @@ struct kv_list {
     /* Keys that have it behind the prefix count as one row. Its key ends there, and its mod_revision is 0 */
     struct kv_bytes separator;
     bool folds_last; /* Such rows are encoded behind the others, with a first one of their own */
-    size_t bytes_enough;  /* The list ends early at about this size; 0: never */
-    size_t bytes_max;     /* KV_ANSWER_TOO_LARGE beyond this size */
-    bool counts;          /* It wants the number of all keys, also of those beyond the limit */
-    bool skips_hidden;    /* It leaves out what the caller may not read, instead of being refused */
-    bool allows_blind;    /* The same, even if the caller may read no key of the range */
+    size_t bytes_enough; /* The list ends early at about this size; 0: never */
+    size_t bytes_max;    /* KV_ANSWER_TOO_LARGE beyond this size */
+    bool counts;         /* It wants the number of all keys, also of those beyond the limit */
+    bool skips_hidden;   /* It leaves out what the caller may not read, instead of being refused */
+    bool allows_blind;   /* The same, even if the caller may read no key of the range */
+    bool takes_row;      /* A single key with a small value is not encoded: the call gets its row */
     bool accepts_inexact; /* If the history cannot tell, some rows may be newer than the revision */
 };
 
 struct kv_page {
     struct blob *blob;   /* The encoded rows */
-    struct kv_rows rows; /* Only without `encode` */
+    struct kv_rows rows; /* Only without a blob */
     size_t n;
     uint64_t count; /* See kv_list.counts */
     bool more;

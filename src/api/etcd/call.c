@@ -171,7 +171,8 @@ void etcd_call_range(struct kv_call *call, const struct kv_range *request,
              &(struct kv_list){.encode = encode,
                                .bytes_enough = ANSWER_BYTES_MAX / 2,
                                .bytes_max = ANSWER_BYTES_MAX,
-                               .counts = true});
+                               .counts = true,
+                               .takes_row = true});
 }
 
 void etcd_call_txn(struct kv_call *call, const struct kv_branch *request)

@@ -17,7 +17,8 @@ static void range_begin(struct kv_call *call, const struct etcd_asked *asked)
 /* The keys are in the page's blob. */
 static const void *range_result(struct kv_call *call, union etcd_response *room)
 {
-    room->result = (struct kv_result){.more = call->page.more, .count = call->page.count};
+    room->result = (struct kv_result){
+        .kvs = call->page.rows, .more = call->page.more, .count = call->page.count};
     return room;
 }
 
