@@ -2,8 +2,8 @@
  * functions, the positions and the statistics. open.c opens the engine, reader/ reads, mover/ does
  * the background work.
  *
- * A write takes these steps. Look up the present version of the key, in hot or else in warm. Make
- * the new record. Add it to the open generation of dirty records, then to the hot tier. Change the
+ * A write takes these steps. Look up the present version of the key, in hot, in a preload or else in warm.
+ * Make the new record. Add it to the open generation of dirty records, then to the hot tier. Change the
  * state hash by the difference of the two digests. At the end of a group the position moves, and a
  * large or old generation is closed. The mover flushes it later.
  *
@@ -62,18 +62,10 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
 
 /* ---- Applying ---- */
 
-/* The present version of a key. If it does not exist, the other fields are zero. */
-struct current {
-    bool exists;
-    uint64_t digest;
-    struct tiers_meta meta;
-    struct tiers_claims claims; /* Zeros: none */
-};
-
 /* After a miss in hot, the last change of the key is durable. So the newest snapshot has it. The
  * look-ups of a group share the snapshot, and neighbouring keys their way down the tree. */
 static int current_from_warm(struct tiers *tiers, enum tiers_space space, const void *key,
-                             size_t key_len, struct current *ret_current)
+                             size_t key_len, struct engine_current *ret_current)
 {
     int error = warm_read_refresh(tiers->apply_read);
     if (error) {
@@ -85,42 +77,45 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
         warm_read_rest(tiers->apply_read);
     }
     if (error == 0) {
-        *ret_current = (struct current){
-            .exists = true, .digest = item.digest, .meta = item.meta, .claims = item.claims};
+        *ret_current = engine_current_of(&item);
         return 0;
     }
-    *ret_current = (struct current){.exists = false};
+    *ret_current = (struct engine_current){.exists = false};
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-static int current_get(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
-                       size_t key_len, struct current *ret_current)
+bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
+                        size_t key_len, struct engine_current *ret_current)
 {
     const struct tiers_record *record = NULL;
     switch (hot_peek(tiers->hot, hash, space, key, key_len, &record)) {
     case HOT_HIT:
-        *ret_current = (struct current){.exists = true,
-                                        .digest = tiers_record_digest(record),
-                                        .meta = *tiers_record_meta(record)};
+        *ret_current = (struct engine_current){.exists = true,
+                                               .digest = tiers_record_digest(record),
+                                               .meta = *tiers_record_meta(record)};
         if (record->has_claims) {
             ret_current->claims = *tiers_record_claims(record);
         }
         tiers_record_release(record);
-        return 0;
+        return true;
     case HOT_TOMBSTONE:
         tiers_record_release(record);
-        *ret_current = (struct current){.exists = false};
-        return 0;
+        *ret_current = (struct engine_current){.exists = false};
+        return true;
     case HOT_MISS:
         break;
     }
-    return current_from_warm(tiers, space, key, key_len, ret_current);
+    return false;
 }
 
-static bool key_valid(enum tiers_space space, const void *key, size_t key_len)
+static int current_get(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
+                       size_t key_len, struct engine_current *ret_current)
 {
-    return (space == TIERS_SPACE_USER || space == TIERS_SPACE_SYSTEM) && key != NULL &&
-           key_len >= 1 && key_len <= TIERS_KEY_BYTES_MAX;
+    return engine_current_hot(tiers, hash, space, key, key_len, ret_current) ||
+                   (tiers->n_preloaded > 0 &&
+                    engine_preloaded(tiers, hash, space, key, key_len, ret_current))
+               ? 0
+               : current_from_warm(tiers, space, key, key_len, ret_current);
 }
 
 /* The error of an earlier failure that forbids further changes, or 0. */
@@ -146,7 +141,7 @@ static void sample_applied(struct tiers *tiers, uint64_t hash, const struct tier
 /* Makes `record` the current version of its key and releases it. NULL: there was no memory for
  * it. */
 static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record *record,
-                        const struct current *old)
+                        const struct engine_current *old)
 {
     if (record == NULL) {
         return TIERS_NO_MEMORY;
@@ -156,6 +151,9 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     int error = dirty_add(tiers->dirty, hash, record, now_ms);
     if (error == 0) {
         hot_write(tiers->hot, hash, record);
+        if (tiers->n_preloaded > 0) {
+            engine_preloaded_written(tiers, hash, record);
+        }
         tiers->applying.state_hash += tiers_record_digest(record) - (old->exists ? old->digest : 0);
         sample_applied(tiers, hash, record);
         if (tiers->changed != NULL) {
@@ -233,13 +231,13 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     if (error) {
         return error;
     }
-    if (!key_valid(space, key, key_len) || value_len > TIERS_VALUE_BYTES_MAX ||
+    if (!engine_key_valid(space, key, key_len) || value_len > TIERS_VALUE_BYTES_MAX ||
         (value == NULL && value_len > 0) || meta.mod_revision > tiers->applying.revision) {
         return TIERS_INVALID;
     }
     uint64_t hash = record_key_hash(space, key, key_len);
     dirty_prefetch(tiers->dirty, hash);
-    struct current old;
+    struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
     if (error == 0) {
         if (old.exists) {
@@ -297,11 +295,11 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     if (error) {
         return error;
     }
-    if (!key_valid(space, key, key_len) || revision > tiers->applying.revision) {
+    if (!engine_key_valid(space, key, key_len) || revision > tiers->applying.revision) {
         return TIERS_INVALID;
     }
     uint64_t hash = record_key_hash(space, key, key_len);
-    struct current old;
+    struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
     if (error == 0 && old.exists) {
         if (space == TIERS_SPACE_USER) {
@@ -335,10 +333,10 @@ int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *k
 int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  struct tiers_meta *ret_meta, struct tiers_claims *ret_claims)
 {
-    if (!key_valid(space, key, key_len)) {
+    if (!engine_key_valid(space, key, key_len)) {
         return TIERS_INVALID;
     }
-    struct current now;
+    struct engine_current now;
     int error = current_get(tiers, record_key_hash(space, key, key_len), space, key, key_len, &now);
     if (error) {
         return error;

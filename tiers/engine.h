@@ -1,4 +1,4 @@
-/* Shared by the files of the engine: open.c, engine.c, visit.c, reader/, mover/, profiler/ and
+/* Shared by the files of the engine: open.c, engine.c, preload.c, visit.c, reader/, mover/, profiler/ and
  * checkpoint/. Nobody else includes it, except tests.
  *
  * Locks, in the order in which they may be taken:
@@ -10,7 +10,7 @@
  *
  * The turn of the mover and its deputy (mover/deputy.h) comes before all of these. No other lock is
  * held while a disk is read or written, with one exception: a look-up of the applier
- * holds apply_mutex, and may have to load a page of the LMDB file.
+ * holds apply_mutex, and may have to load a page of the LMDB file unless it was preloaded.
  */
 #ifndef TIERS_ENGINE_H
 #define TIERS_ENGINE_H
@@ -31,6 +31,9 @@
 struct mover;
 struct profiler;
 struct reader_pool;
+
+/* Reads of the index that preloads have under way at a time. */
+#define ENGINE_PRELOAD_THREADS 16
 
 /* Each reader has its own set of these counters, and so has the mover. tiers_stats adds them up. */
 #define ENGINE_COUNTERS(X)                                                                         \
@@ -96,11 +99,14 @@ struct tiers {
     struct sampler *sampler;
     struct profiler *profiler;
     struct reader_pool *reader_pool;
+    struct reader_pool *preload_pool;
     struct residency residency;
 
     pthread_mutex_t apply_mutex;
     struct tiers_position applying; /* Position of the open group; else the same as `applied` */
     struct warm_read *apply_read;
+    struct tiers_preload *preloads; /* The open ones */
+    size_t n_preloaded;             /* Keys and ranges in all of them */
     bool apply_group;
     int apply_error; /* A group failed half-way: its generation must never be flushed */
     /* See tiers_apply_observe. NULL: nobody observes */
@@ -168,6 +174,36 @@ static inline bool engine_seldom(const struct tiers *tiers, unsigned heat)
 {
     return heat < atomic_load_explicit(&tiers->admit_heat_min, memory_order_relaxed);
 }
+
+static inline bool engine_key_valid(enum tiers_space space, const void *key, size_t key_len)
+{
+    return (space == TIERS_SPACE_USER || space == TIERS_SPACE_SYSTEM) && key != NULL &&
+           key_len >= 1 && key_len <= TIERS_KEY_BYTES_MAX;
+}
+
+/* The present version of a key. If it does not exist, the other fields are zero. */
+struct engine_current {
+    bool exists;
+    uint64_t digest;
+    struct tiers_meta meta;
+    struct tiers_claims claims; /* Zeros: none */
+};
+
+static inline struct engine_current engine_current_of(const struct warm_item *item)
+{
+    return (struct engine_current){
+        .exists = true, .digest = item->digest, .meta = item->meta, .claims = item->claims};
+}
+
+/* For the applier. False: the hot tier does not know the key. */
+bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
+                        size_t key_len, struct engine_current *ret_current);
+/* In preload.c, for the applier. False: no preload knows the key. */
+bool engine_preloaded(const struct tiers *tiers, uint64_t hash, enum tiers_space space,
+                      const void *key, size_t key_len, struct engine_current *ret_current);
+/* The record's key was written: what preloads know of it is stale. */
+void engine_preloaded_written(struct tiers *tiers, uint64_t hash,
+                              const struct tiers_record *record);
 
 /* As tiers_apply_ready, but does not ask for on_ready. */
 bool engine_ready(struct tiers *tiers);

@@ -280,6 +280,9 @@ static void engine_free(struct tiers *tiers)
     if (tiers->reader_pool != NULL) {
         reader_pool_close(tiers->reader_pool);
     }
+    if (tiers->preload_pool != NULL) {
+        reader_pool_close(tiers->preload_pool);
+    }
     if (tiers->apply_read != NULL) {
         warm_read_close(tiers->apply_read);
     }
@@ -370,6 +373,9 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     }
     if (error == 0) {
         error = reader_pool_open(tiers->warm, options->warm_reader_threads, &tiers->reader_pool);
+    }
+    if (error == 0) {
+        error = reader_pool_open(tiers->warm, ENGINE_PRELOAD_THREADS, &tiers->preload_pool);
     }
     if (error == 0) {
         error = mover_open(tiers, &tiers->mover);

@@ -230,7 +230,8 @@ struct tiers_options {
                      const char *detail);
     /* All groups up to `index` are durable: the log may forget them. */
     void (*on_durable)(void *context, uint64_t index);
-    /* The applier may go on: tiers_apply_ready was false, and is true again. */
+    /* The applier may go on: tiers_apply_ready was false, and is true again. Or a preload has
+     * ended, and its thread calls: see tiers/preload.h. */
     void (*on_ready)(void *context);
     /* The engine has stopped for good, after a failed fsync or because its index is damaged. The
      * process should end. Called at most once. */
@@ -441,6 +442,7 @@ int tiers_each(struct tiers *tiers, enum tiers_space space,
 #pragma GCC diagnostic pop
 #endif
 
+#include "tiers/preload.h"
 #include "tiers/range.h"
 #include "tiers/stats.h"
 

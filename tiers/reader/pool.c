@@ -166,9 +166,12 @@ static void *pool_worker_run(void *argument)
             break;
         }
         struct job_queue *queue = queue_of(pool, job);
+        struct reader_inbox *inbox = job->inbox;
         pthread_mutex_unlock(&pool->mutex);
         job->run(job, worker->snapshot);
-        inbox_put(job->inbox, job);
+        if (inbox != NULL) {
+            inbox_put(inbox, job);
+        }
         pthread_mutex_lock(&pool->mutex);
         queue->n_running--;
     }
@@ -203,7 +206,9 @@ bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job)
     bool taken = pool->n_workers > 0;
     if (taken) {
         struct job_queue *queue = queue_of(pool, job);
-        job->inbox->n_away++;
+        if (job->inbox != NULL) {
+            job->inbox->n_away++;
+        }
         *queue->tail = job;
         queue->tail = &job->next;
         pool->n_queued++;

@@ -17,7 +17,7 @@ struct reader_inbox;
 
 struct reader_job {
     struct reader_job *next;    /* For the pool and the inbox, until the job is taken */
-    struct reader_inbox *inbox; /* Where the job goes after it has run */
+    struct reader_inbox *inbox; /* Where the job goes after it has run. NULL: nowhere */
     /* Called on a thread of the pool, with a snapshot that it begins and ends itself. */
     void (*run)(struct reader_job *job, struct warm_read *snapshot);
     /* Called on the reader's thread when it takes the job out of the inbox. */
@@ -51,7 +51,8 @@ int reader_pool_open(struct warm *warm, unsigned threads_max, struct reader_pool
 void reader_pool_close(struct reader_pool *pool);
 
 /* Call it on the thread that owns the inbox. False: the pool has no thread and cannot start one,
- * and did not take the job. Otherwise the job returns through its inbox in any case. */
+ * and did not take the job. Otherwise the job runs in any case. A job without an inbox is its
+ * owner's again as soon as `run` has begun. */
 bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job);
 
 #endif

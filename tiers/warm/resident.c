@@ -148,7 +148,8 @@ static bool value_resident(const struct lookup *lookup, const unsigned char *pag
     size_t n =
         (PAGE_HEADER_BYTES + number_get(node, 0, 4) + lookup->page_bytes - 1) / lookup->page_bytes;
     /* A value of more than BLOCK_PAGES pages counts as absent: a reader thread copies it anyway. */
-    return pages_are_there(lookup, number_get(data, 0, 8), n);
+    return pages_are_there(lookup, number_get(data, 0, 8),
+                           lookup->residency->without_values ? 1 : n);
 }
 
 /* Finds the snapshot's tree of a space. Its row lies in a page that contains its own number. From

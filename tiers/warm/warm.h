@@ -110,7 +110,8 @@ int warm_get_near(struct warm_read *read, enum tiers_space space, const void *ke
 #define WARM_RESIDENCY_BLOCKS 8192
 struct warm_residency {
     uint16_t epoch;
-    bool whole_blocks; /* Set by the owner: ask about blocks first, since most are complete */
+    bool whole_blocks;   /* Set by the owner: ask about blocks first, since most are complete */
+    bool without_values; /* Set by the owner: it reads no values, only the heads of items */
     uint64_t pages[WARM_RESIDENCY_PAGES];
     uint64_t blocks[WARM_RESIDENCY_BLOCKS];
 };

@@ -1,0 +1,428 @@
+/* Reads the index for the applier on other threads: see tiers/preload.h.
+ *
+ * Each announcement becomes an item. The applier looks keys up at once while their pages are in
+ * memory. From the first missing page on it leaves them to a pool of threads, and so it does with all
+ * ranges. The pool is not the readers': neither their load nor the cold disk holds up writes.
+ *
+ * An item has the version that its key had when it was announced. A thread finds that version in any
+ * later snapshot, because the key missed the hot tier, so its last change was durable. A write of the
+ * key makes the item stale. Flushes and moves change nothing that an item has.
+ *
+ * Failures: an item stays unknown, and the applier meets the error itself. */
+#include "engine.h"
+
+#include "reader/pool.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ITEMS_MAX      (1u << 17)
+#define KEY_BYTES_MAX  (16u << 20)
+#define RANGE_KEYS_MAX (1u << 18)
+#define ITEMS_FIRST    64
+/* The memory of more items than these is freed after use. */
+#define ITEMS_KEPT_MAX 1024
+/* While the index seems to be in memory, one announced key out of this many is checked. */
+#define SAMPLE_KEYS 64
+
+struct item {
+    uint64_t hash;
+    struct engine_current current; /* Valid once `is_known` */
+    uint32_t key_at;               /* In `keys`. The end of a range follows its first key */
+    uint32_t range_keys_max;       /* 0: the item is a key */
+    uint16_t key_len, to_len;
+    uint8_t space;
+    bool is_stale;
+    atomic_bool is_known;
+};
+
+struct job {
+    struct reader_job job; /* First */
+    struct tiers_preload *preload;
+};
+
+struct tiers_preload {
+    struct tiers *tiers;
+    struct tiers_preload *next; /* In the engine's list */
+    struct item *items;
+    size_t n, capacity;
+    uint32_t *slots; /* Hash table of the keys, twice `capacity`: an item's place + 1, or 0 */
+    unsigned char *keys;
+    size_t key_bytes, key_bytes_capacity;
+    size_t n_unknown; /* Items since the last run that are left to the threads */
+    size_t n_started; /* Items that earlier runs have dealt with */
+    bool has_missed;  /* A page was missing */
+    unsigned sample_turn;
+    struct warm_residency residency;
+
+    /* Shared with the threads. While they run, the arrays above do not move. */
+    atomic_size_t taken;         /* The next item for a thread */
+    _Atomic uint64_t range_keys; /* Read in this run */
+    _Atomic uint64_t progress;
+    atomic_uint n_running;
+    atomic_bool is_closing;
+    pthread_mutex_t mutex; /* Held while a job ends, so that closing can wait for that */
+    pthread_cond_t ended;
+    struct job jobs[ENGINE_PRELOAD_THREADS];
+};
+
+/* ---- Items ---- */
+
+/* The slot that has the key, or the free one where it belongs. */
+static uint32_t *slot_find(const struct tiers_preload *preload, uint64_t hash,
+                           enum tiers_space space, const void *key, size_t key_len)
+{
+    const size_t mask = 2 * preload->capacity - 1;
+    size_t at = hash & mask;
+    for (; preload->slots[at] != 0; at = (at + 1) & mask) {
+        const struct item *item = &preload->items[preload->slots[at] - 1];
+        if (item->hash == hash && item->space == space && item->key_len == key_len &&
+            memcmp(preload->keys + item->key_at, key, key_len) == 0) {
+            break;
+        }
+    }
+    return &preload->slots[at];
+}
+
+static struct item *item_find(const struct tiers_preload *preload, uint64_t hash,
+                              enum tiers_space space, const void *key, size_t key_len)
+{
+    const uint32_t place = preload->n > 0 ? *slot_find(preload, hash, space, key, key_len) : 0;
+    return place != 0 ? &preload->items[place - 1] : NULL;
+}
+
+static void item_index(struct tiers_preload *preload, size_t i)
+{
+    const struct item *item = &preload->items[i];
+    if (item->range_keys_max == 0) {
+        *slot_find(preload, item->hash, item->space, preload->keys + item->key_at, item->key_len) =
+            (uint32_t)i + 1;
+    }
+}
+
+static bool items_grow(struct tiers_preload *preload)
+{
+    const size_t capacity = preload->capacity > 0 ? 2 * preload->capacity : ITEMS_FIRST;
+    uint32_t *slots = calloc(2 * capacity, sizeof(*slots));
+    struct item *items = slots != NULL ? realloc(preload->items, capacity * sizeof(*items)) : NULL;
+    if (items == NULL) {
+        free(slots);
+        return false;
+    }
+    free(preload->slots);
+    preload->items = items;
+    preload->slots = slots;
+    preload->capacity = capacity;
+    for (size_t i = 0; i < preload->n; i++) {
+        item_index(preload, i);
+    }
+    return true;
+}
+
+static bool keys_reserve(struct tiers_preload *preload, size_t more_bytes)
+{
+    if (preload->key_bytes + more_bytes < preload->key_bytes_capacity) {
+        return true;
+    }
+    const size_t capacity = 2 * preload->key_bytes_capacity + 4 * (size_t)TIERS_KEY_BYTES_MAX;
+    unsigned char *keys = realloc(preload->keys, capacity);
+    if (keys == NULL) {
+        return false;
+    }
+    preload->keys = keys;
+    preload->key_bytes_capacity = capacity;
+    return true;
+}
+
+/* NULL: there is no room. */
+static struct item *item_add(struct tiers_preload *preload, enum tiers_space space, const void *key,
+                             size_t key_len, const void *to, size_t to_len)
+{
+    assert(atomic_load(&preload->n_running) == 0);
+    if (preload->n == ITEMS_MAX || preload->key_bytes >= KEY_BYTES_MAX ||
+        (preload->n == preload->capacity && !items_grow(preload)) ||
+        !keys_reserve(preload, key_len + to_len)) {
+        return NULL;
+    }
+    struct item *item = &preload->items[preload->n++];
+    preload->tiers->n_preloaded++;
+    *item = (struct item){.key_at = (uint32_t)preload->key_bytes,
+                          .key_len = (uint16_t)key_len,
+                          .to_len = (uint16_t)to_len,
+                          .space = (uint8_t)space};
+    if (key_len > 0) {
+        memcpy(preload->keys + item->key_at, key, key_len);
+    }
+    if (to_len > 0) {
+        memcpy(preload->keys + item->key_at + key_len, to, to_len);
+    }
+    preload->key_bytes += key_len + to_len;
+    return item;
+}
+
+bool engine_preloaded(const struct tiers *tiers, uint64_t hash, enum tiers_space space,
+                      const void *key, size_t key_len, struct engine_current *ret_current)
+{
+    for (const struct tiers_preload *at = tiers->preloads; at != NULL; at = at->next) {
+        const struct item *item = item_find(at, hash, space, key, key_len);
+        if (item != NULL && !item->is_stale && atomic_load(&item->is_known)) {
+            *ret_current = item->current;
+            return true;
+        }
+    }
+    return false;
+}
+
+void engine_preloaded_written(struct tiers *tiers, uint64_t hash, const struct tiers_record *record)
+{
+    for (const struct tiers_preload *at = tiers->preloads; at != NULL; at = at->next) {
+        struct item *item =
+            item_find(at, hash, record->space, tiers_record_key(record), record->key_len);
+        if (item != NULL) {
+            item->is_stale = true;
+        }
+    }
+}
+
+/* ---- Reading, on any thread ---- */
+
+static void key_read(const struct tiers_preload *preload, struct warm_read *snapshot,
+                     struct item *item)
+{
+    struct warm_item found;
+    const int error =
+        warm_get(snapshot, item->space, preload->keys + item->key_at, item->key_len, &found);
+    if (error == 0) {
+        item->current = engine_current_of(&found);
+    }
+    atomic_store(&item->is_known, error == 0 || error == TIERS_NOT_FOUND);
+}
+
+static bool is_past(const struct item *item, const void *to, const void *key, size_t key_len)
+{
+    const int order = memcmp(key, to, key_len < item->to_len ? key_len : item->to_len);
+    return item->to_len > 0 && (order != 0 ? order > 0 : key_len >= item->to_len);
+}
+
+/* Visits the pages that tiers_scan will visit. The applier reads the values of system keys, too. */
+static void range_read(struct tiers_preload *preload, struct warm_read *snapshot,
+                       const struct item *item)
+{
+    const unsigned char *from = preload->keys + item->key_at;
+    const void *key = item->key_len > 0 ? from : NULL;
+    size_t key_len = item->key_len;
+    struct warm_item found;
+    bool is_found = key != NULL && warm_get(snapshot, item->space, key, key_len, &found) == 0;
+    for (uint32_t n = 0; n <= item->range_keys_max && !atomic_load(&preload->is_closing); n++) {
+        if (is_found && item->space == TIERS_SPACE_SYSTEM) {
+            warm_value_prefetch(&found);
+        }
+        is_found = warm_next(snapshot, item->space, key, key_len, &key, &key_len, &found) == 0;
+        if (!is_found || is_past(item, from + item->key_len, key, key_len)) {
+            break;
+        }
+        atomic_fetch_add(&preload->range_keys, 1);
+        atomic_fetch_add(&preload->progress, 1);
+    }
+}
+
+static void job_run(struct reader_job *job, struct warm_read *snapshot)
+{
+    struct tiers_preload *preload = ((struct job *)job)->preload;
+    const struct tiers_options *options = &preload->tiers->options;
+    size_t i;
+    while (!atomic_load(&preload->is_closing) &&
+           (i = atomic_fetch_add(&preload->taken, 1)) < preload->n) {
+        struct item *item = &preload->items[i];
+        if (atomic_load(&item->is_known) || warm_read_begin(snapshot) != 0) {
+            continue;
+        }
+        if (item->range_keys_max == 0) {
+            key_read(preload, snapshot, item);
+        } else if (atomic_load(&preload->range_keys) < RANGE_KEYS_MAX) {
+            range_read(preload, snapshot, item);
+        }
+        warm_read_end(snapshot);
+        atomic_fetch_add(&preload->progress, 1);
+    }
+    pthread_mutex_lock(&preload->mutex);
+    if (atomic_fetch_sub(&preload->n_running, 1) == 1) {
+        pthread_cond_signal(&preload->ended);
+        if (options->on_ready != NULL && !atomic_load(&preload->is_closing)) {
+            options->on_ready(options->context);
+        }
+    }
+    pthread_mutex_unlock(&preload->mutex);
+}
+
+/* ---- The applier's functions ---- */
+
+/* Whether the key's pages are in memory. If so, and there is an item, it reads the key. */
+static bool key_is_resident(struct tiers_preload *preload, enum tiers_space space, const void *key,
+                            size_t key_len, struct item *item)
+{
+    struct tiers *tiers = preload->tiers;
+    if (warm_read_refresh(tiers->apply_read) != 0) {
+        return false;
+    }
+    preload->residency.epoch = residency_epoch(&tiers->residency);
+    preload->residency.whole_blocks = residency_fits(&tiers->residency);
+    const bool is_resident =
+        warm_resident(tiers->apply_read, &preload->residency, space, key, key_len);
+    if (!is_resident) {
+        residency_miss(&tiers->residency);
+    } else if (item != NULL) {
+        key_read(preload, tiers->apply_read, item);
+    }
+    if (!tiers->apply_group) {
+        warm_read_rest(tiers->apply_read);
+    }
+    return is_resident;
+}
+
+bool tiers_preload_is_needed(const struct tiers_preload *preload)
+{
+    return !residency_assumed(&preload->tiers->residency);
+}
+
+bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, const void *key,
+                       size_t key_len)
+{
+    const bool is_needed = tiers_preload_is_needed(preload);
+    if ((!is_needed && ++preload->sample_turn % SAMPLE_KEYS != 0) ||
+        !engine_key_valid(space, key, key_len)) {
+        return false;
+    }
+    const uint64_t hash = record_key_hash(space, key, key_len);
+    struct engine_current current = {0};
+    const bool is_hot = engine_current_hot(preload->tiers, hash, space, key, key_len, &current);
+    if (!is_needed) {
+        (void)(is_hot || key_is_resident(preload, space, key, key_len, NULL));
+        return false;
+    }
+    if (item_find(preload, hash, space, key, key_len) != NULL) {
+        return true;
+    }
+    struct item *item = item_add(preload, space, key, key_len, NULL, 0);
+    if (item == NULL) {
+        return false;
+    }
+    item->hash = hash;
+    item_index(preload, preload->n - 1);
+    /* The hot tier may evict the key before the applier needs it. */
+    item->current = current;
+    atomic_init(&item->is_known, is_hot);
+    if (!is_hot && (preload->has_missed || !key_is_resident(preload, space, key, key_len, item))) {
+        preload->has_missed = true;
+        preload->n_unknown++;
+    }
+    return true;
+}
+
+bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, const void *from,
+                         size_t from_len, const void *to, size_t to_len, uint32_t keys_max)
+{
+    if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) ||
+        from_len > TIERS_KEY_BYTES_MAX || to_len > TIERS_KEY_BYTES_MAX || keys_max == 0) {
+        return false;
+    }
+    if (!tiers_preload_is_needed(preload)) {
+        (void)key_is_resident(preload, space, from_len > 0 ? from : "", from_len, NULL);
+        return false;
+    }
+    struct item *item = item_add(preload, space, from, from_len, to, to_len);
+    if (item == NULL) {
+        return false;
+    }
+    item->range_keys_max = keys_max;
+    preload->n_unknown++;
+    return true;
+}
+
+bool tiers_preload_run(struct tiers_preload *preload)
+{
+    if (preload->n_unknown > 0) {
+        atomic_store(&preload->taken, preload->n_started);
+        atomic_store(&preload->range_keys, 0);
+        for (size_t i = 0; i < preload->n_unknown && i < ENGINE_PRELOAD_THREADS; i++) {
+            preload->jobs[i] = (struct job){.job.run = job_run, .preload = preload};
+            atomic_fetch_add(&preload->n_running, 1);
+            if (!reader_pool_submit(preload->tiers->preload_pool, &preload->jobs[i].job)) {
+                atomic_fetch_sub(&preload->n_running, 1); /* The pool has no thread at all */
+                break;
+            }
+        }
+        preload->n_unknown = 0;
+    }
+    preload->n_started = preload->n;
+    return atomic_load(&preload->n_running) == 0;
+}
+
+uint64_t tiers_preload_progress(const struct tiers_preload *preload)
+{
+    return atomic_load(&preload->n_running) > 0 ? 1 + atomic_load(&preload->progress) : 0;
+}
+
+static void items_free(struct tiers_preload *preload)
+{
+    free(preload->items);
+    free(preload->slots);
+    free(preload->keys);
+    preload->items = NULL;
+    preload->slots = NULL;
+    preload->keys = NULL;
+    preload->capacity = preload->key_bytes_capacity = 0;
+}
+
+void tiers_preload_clear(struct tiers_preload *preload)
+{
+    assert(atomic_load(&preload->n_running) == 0);
+    if (preload->capacity > ITEMS_KEPT_MAX) {
+        items_free(preload);
+    } else if (preload->n > 0) {
+        memset(preload->slots, 0, 2 * preload->capacity * sizeof(*preload->slots));
+    }
+    preload->tiers->n_preloaded -= preload->n;
+    preload->n = preload->key_bytes = preload->n_unknown = preload->n_started = 0;
+    preload->has_missed = false;
+}
+
+int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload)
+{
+    struct tiers_preload *preload = calloc(1, sizeof(*preload));
+    if (preload == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    preload->tiers = tiers;
+    preload->residency.without_values = true;
+    pthread_mutex_init(&preload->mutex, NULL);
+    pthread_cond_init(&preload->ended, NULL);
+    preload->next = tiers->preloads;
+    tiers->preloads = preload;
+    *ret_preload = preload;
+    return 0;
+}
+
+void tiers_preload_close(struct tiers_preload *preload)
+{
+    if (preload == NULL) {
+        return;
+    }
+    atomic_store(&preload->is_closing, true);
+    pthread_mutex_lock(&preload->mutex);
+    while (atomic_load(&preload->n_running) > 0) {
+        pthread_cond_wait(&preload->ended, &preload->mutex);
+    }
+    pthread_mutex_unlock(&preload->mutex);
+    struct tiers_preload **place = &preload->tiers->preloads;
+    while (*place != preload) {
+        place = &(*place)->next;
+    }
+    *place = preload->next;
+    preload->tiers->n_preloaded -= preload->n;
+    items_free(preload);
+    pthread_cond_destroy(&preload->ended);
+    pthread_mutex_destroy(&preload->mutex);
+    free(preload);
+}
