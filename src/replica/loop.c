@@ -20,6 +20,10 @@
 
 /* Times log_cache_bytes. */
 #define LOG_BYTES_FACTOR_MAX 4
+/* A turn that has taken this long begins no further entry, so that timers and messages get theirs. */
+#define APPLY_TURN_MS 10
+/* Entries that are preloaded together. Each is decompressed for that. */
+#define PRELOAD_BYTES (1u << 20)
 
 uint64_t replica_now_ms(const struct replica *replica)
 {
@@ -197,6 +201,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
                   LOG_TEXT("cause", tiers_strerror(rv)));
         return rv;
     }
+    replica->loop.has_applied = true;
     history_feed_applied(replica, index, payload->len, &effects);
     if (replica->locks.n > 0) {
         locks_changed(replica, effects.changes, effects.n_changes);
@@ -222,10 +227,39 @@ static size_t apply_bytes(void *context, const struct raft_buffer *payload)
     return command_entry_bytes(payload->base, payload->len);
 }
 
+/* Whether the next entry can be applied without waiting for the SSD. If not, the engine reads for it, and for
+ * some committed entries behind it. */
+static bool entry_is_preloaded(struct replica *replica)
+{
+    struct driver *driver = &replica->driver;
+    raft_index index = driver->applied + 1;
+    if (!state_preload_run(replica->state)) {
+        return false;
+    }
+    if (index <= state_preloaded(replica->state)) {
+        return true;
+    }
+    bool has_room = true;
+    for (size_t bytes = 0;
+         has_room && bytes < PRELOAD_BYTES && index <= raft_commit_index(&driver->raft); index++) {
+        const struct log_slot *slot = log_cache_at(&driver->log, index);
+        const void *entry = slot->type == RAFT_COMMAND ? slot->payload.base : NULL;
+        bytes += command_entry_bytes(slot->payload.base, slot->payload.len);
+        has_room = state_preload_entry(replica->state, index, entry, slot->payload.len);
+    }
+    return state_preload_run(replica->state);
+}
+
 static bool apply_ready(void *context)
 {
-    const struct replica *replica = context;
-    return tiers_apply_ready(replica->tiers) && !history_feed_is_busy(replica);
+    struct replica *replica = context;
+    struct replica_loop *loop = &replica->loop;
+    if (loop->has_applied && uv_hrtime() / 1000000 >= replica_now_ms(replica) + APPLY_TURN_MS) {
+        loop->yields = true;
+        return false;
+    }
+    return tiers_apply_ready(replica->tiers) && !history_feed_is_busy(replica) &&
+           entry_is_preloaded(replica);
 }
 
 static bool may_stand(void *context)
@@ -477,7 +511,9 @@ static void turn_settle(struct replica *replica)
     status_refresh(replica);
     queue_flush(&replica->queue);
     struct replica_loop *loop = &replica->loop;
-    if (more) {
+    const bool spins = more || loop->yields;
+    loop->has_applied = loop->yields = false;
+    if (spins) {
         uv_idle_start(&loop->idle, idle_spins);
     } else {
         uv_idle_stop(&loop->idle);
@@ -558,6 +594,9 @@ static void on_wake(uv_async_t *handle)
     if (atomic_load(&replica->loop.stopping)) {
         begin_stop(replica);
     } else if (!replica->driver.failed) {
+        if (replica->leases.is_preloading) {
+            leases_turn(replica);
+        }
         transfer_serve_poll(replica);
         transfer_fetch_poll(replica);
         truncate_log_if_long(replica);

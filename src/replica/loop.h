@@ -20,7 +20,9 @@ struct replica_loop {
     uv_timer_t housekeeping;
     uv_prepare_t prepare;
     uv_check_t check;
-    uv_idle_t idle; /* Active while more entries can be applied: keeps the loop from sleeping */
+    uv_idle_t idle;   /* Active while more entries can be applied: keeps the loop from sleeping */
+    bool has_applied; /* An entry, in this turn */
+    bool yields;      /* The turn's time for applying is over, and entries are left */
     _Atomic bool stopping;
     _Atomic bool stopped;      /* The node has failed and accepts nothing */
     _Atomic bool watched;      /* See replica_watch */

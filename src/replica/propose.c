@@ -3,7 +3,7 @@
  *
  * Each batch of operations keeps the index and term of its entry until exactly that entry is
  * applied. After a loss of leadership the operations return at once with an unknown outcome: a
- * later leader may still commit them.
+ * later leader may still commit them. Those of committed entries stay, and get their results.
  *
  * A command that its entry has postponed waits behind the pending writes. So many expensive commands
  * hold up other writes for one entry at a time. */
@@ -320,13 +320,18 @@ void propose_refuse(struct replica *replica, bool deletes_too, int status)
     pending_return(replica, false, deletes_too, status);
 }
 
-static void batches_return(struct replica *replica)
+/* Returns the batches behind that entry, with an unknown outcome. */
+static void batches_return(struct replica *replica, raft_index kept_index)
 {
     struct propose *propose = &replica->propose;
-    struct propose_batch *batch = propose->batches;
-    propose->batches = NULL;
     propose->batches_end = &propose->batches;
     propose->n_batches = 0;
+    struct propose_batch *batch;
+    while ((batch = *propose->batches_end) != NULL && batch->index <= kept_index) {
+        propose->batches_end = &batch->next;
+        propose->n_batches++;
+    }
+    *propose->batches_end = NULL;
     while (batch != NULL) {
         struct propose_batch *next = batch->next;
         batch_return(replica, batch, REPLICA_UNKNOWN);
@@ -337,7 +342,7 @@ static void batches_return(struct replica *replica)
 void propose_suspend(struct replica *replica)
 {
     struct propose *propose = &replica->propose;
-    batches_return(replica);
+    batches_return(replica, replica->driver.raft.commit_index);
     if (propose->pending != NULL && propose->pending_until_ms == 0) {
         propose->pending_until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     }
@@ -346,6 +351,9 @@ void propose_suspend(struct replica *replica)
 void propose_resume(struct replica *replica)
 {
     struct propose *propose = &replica->propose;
+    if (replica->driver.health != DRIVER_HEALTHY && !driver_is_leader(&replica->driver)) {
+        batches_return(replica, 0); /* Nobody knows when this node will apply them */
+    }
     if (propose->pending_until_ms == 0) {
         return;
     }
@@ -363,7 +371,7 @@ void propose_resume(struct replica *replica)
 
 void propose_abandon(struct replica *replica, int pending_status)
 {
-    batches_return(replica);
+    batches_return(replica, 0);
     replica->propose.pending_until_ms = 0;
     pending_return(replica, true, true, pending_status);
 }

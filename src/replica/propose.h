@@ -57,8 +57,8 @@ int propose_apply(struct replica *replica, raft_index index, raft_term term,
 bool propose_waits_for_flush(struct replica *replica);
 /* Returns clients' writes that are not in an entry yet. Without deletes_too, deletes stay. */
 void propose_refuse(struct replica *replica, bool deletes_too, int status);
-/* For a loss of leadership. Returns the writes in flight with an unknown outcome. Pending writes
- * wait briefly, so that their requesters can learn the new leader. */
+/* For a loss of leadership. Returns the writes that are not committed with an unknown outcome.
+ * Pending writes wait briefly, so that their requesters can learn the new leader. */
 void propose_suspend(struct replica *replica);
 /* Returns suspended writes once a leader is known, or once they have waited too long. */
 void propose_resume(struct replica *replica);

@@ -68,7 +68,8 @@ struct replica_status {
     bool no_space; /* Writes are refused for want of disk space */
     /* Which node lacks space, where, and how much; may be empty */
     char refusal[REPLICA_REFUSAL_BYTES];
-    bool disk_hangs;  /* A write to the log has been waiting for several election timeouts */
+    bool
+        disk_hangs; /* A write to the log or a read of the index has waited for several election timeouts */
     bool raft_silent; /* The Raft loop has published nothing for longer than an election timeout */
     bool registered;  /* A voter or an observer whose row in the member table is up to date */
     bool empty;       /* In no cluster and without data: waits to join one */

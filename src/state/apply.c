@@ -14,6 +14,7 @@
 #include "state/effects.h"
 #include "state/lease.h"
 #include "state/names.h"
+#include "state/preload.h"
 #include "state/requests.h"
 #include "state/state.h"
 #include "state/store.h"
@@ -45,6 +46,13 @@ struct state {
     struct requests requests;
     struct effects effects;
     struct state_hooks hooks;
+    struct preload preload; /* For entries up to `preloaded` */
+    uint64_t preloaded;
+    /* That entry, if it is still decoded; else NULL. So most entries are decompressed once */
+    const void *decoded_entry;
+    struct command_entry_view decoded;
+    struct preload expiring;    /* For state_expiring */
+    uint64_t expiring_until_ms; /* The time for which it was begun; 0: it was not */
 };
 
 /* ---- Open and close ---- */
@@ -86,6 +94,8 @@ int state_open(struct tiers *tiers, struct state **ret_state)
                     ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
                     : TIERS_NO_MEMORY;
     state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
+    error = error == 0 ? preload_open(&state->preload, &state->store) : error;
+    error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
     error = error == 0 ? access_open(&state->access, &state->store) : error;
     if (error == 0) {
@@ -101,6 +111,8 @@ int state_open(struct tiers *tiers, struct state **ret_state)
 
 void state_close(struct state *state)
 {
+    preload_close(&state->preload);
+    preload_close(&state->expiring);
     effects_free(&state->effects);
     access_close(&state->access);
     names_close(&state->names);
@@ -441,14 +453,59 @@ static int check_members(struct command_entry_view entry)
     return 0;
 }
 
+/* The view is valid until the next call. */
+static int entry_decode(struct state *state, const void *entry, size_t bytes,
+                        struct command_entry_view *ret_view)
+{
+    state->decoded_entry = NULL;
+    int error = command_entry_decompress(state->decompressor, entry, bytes, &entry, &bytes);
+    return error == 0 ? command_entry_decode(entry, bytes, ret_view) : error;
+}
+
+bool state_preload_run(struct state *state)
+{
+    assert(!state->is_applying);
+    return preload_run(&state->preload);
+}
+
+uint64_t state_preloaded(const struct state *state)
+{
+    return state->preloaded;
+}
+
+bool state_preload_entry(struct state *state, uint64_t index, const void *entry, size_t bytes)
+{
+    assert(!state->is_applying);
+    state->preloaded = index;
+    state->decoded_entry = NULL;
+    if (entry == NULL || entry_decode(state, entry, bytes, &state->decoded) != 0) {
+        return false;
+    }
+    state->decoded_entry = entry;
+    return preload_entry(&state->preload, state->decoded);
+}
+
+uint64_t state_preload_progress(const struct state *state)
+{
+    return tiers_preload_progress(state->preload.engine) +
+           tiers_preload_progress(state->expiring.engine);
+}
+
+static void group_end(struct state *state, uint64_t index)
+{
+    tiers_apply_end(state->store.tiers);
+    if (index == state->preloaded && preload_run(&state->preload)) {
+        preload_clear(&state->preload);
+    }
+}
+
 bool state_entry_member(struct state *state, const void *entry, size_t bytes, uint64_t raft_id,
                         struct command_member *ret_member)
 {
     assert(!state->is_applying);
     struct command_entry_view view;
     bool found = false;
-    if (command_entry_decompress(state->decompressor, entry, bytes, &entry, &bytes) != 0 ||
-        command_entry_decode(entry, bytes, &view) != 0) {
+    if (entry_decode(state, entry, bytes, &view) != 0) {
         return false;
     }
     for (size_t i = 0; i < view.count; i++) {
@@ -503,11 +560,10 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
                       struct state_effects *ret_effects)
 {
     assert(!state->is_applying);
-    struct command_entry_view view;
-    int error = command_entry_decompress(state->decompressor, entry, bytes, &entry, &bytes);
-    if (error == 0) {
-        error = command_entry_decode(entry, bytes, &view);
-    }
+    struct command_entry_view view = state->decoded;
+    const bool is_decoded =
+        entry != NULL && entry == state->decoded_entry && index == state->preloaded;
+    int error = is_decoded ? 0 : entry_decode(state, entry, bytes, &view);
     if (error == 0) {
         error = check_members(view);
     }
@@ -530,7 +586,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     if (error != 0) {
         return error;
     }
-    tiers_apply_end(state->store.tiers);
+    group_end(state, index);
     effects_end(&state->effects, state->store.revision, ret_effects);
     ret_effects->members_changed = state->members_changed;
     return names_publish(&state->names);
@@ -546,7 +602,7 @@ int state_apply_empty(struct state *state, uint64_t index)
 {
     assert(!state->is_applying);
     tiers_apply_begin(state->store.tiers, index);
-    tiers_apply_end(state->store.tiers);
+    group_end(state, index);
     return 0;
 }
 
@@ -578,9 +634,25 @@ uint64_t state_expires_first_ms(const struct state *state)
     return state->store.expires_first_ms;
 }
 
+bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max)
+{
+    assert(!state->is_applying);
+    if (state->expiring_until_ms == 0) {
+        state->expiring_until_ms = *until_ms;
+        preload_expiring(&state->expiring, *until_ms, n_max);
+    }
+    *until_ms = *until_ms < state->expiring_until_ms ? *until_ms : state->expiring_until_ms;
+    return preload_run(&state->expiring);
+}
+
 int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
                    void *context)
 {
     assert(!state->is_applying);
-    return lease_expiring(&state->store, until_ms, n_max, visit, context);
+    int error = lease_expiring(&state->store, until_ms, n_max, visit, context);
+    if (preload_run(&state->expiring)) {
+        preload_clear(&state->expiring);
+        state->expiring_until_ms = 0;
+    }
+    return error;
 }

@@ -104,6 +104,19 @@ struct state_effects {
 int state_apply_entry(struct state *state, uint64_t index, const void *entry, size_t bytes,
                       struct state_result *results, size_t n_results,
                       struct state_effects *ret_effects);
+/* Raft loop, but not while an entry is applied. These keep applying from waiting for the SSD: see preload.h.
+ * They change no result.
+ *
+ * state_preload_run: true if nothing is being read. False: the engine will call on_ready.
+ * state_preloaded: the index of the last announced entry.
+ * state_preload_entry: announces a committed entry, whose bytes stay until it is applied; NULL: it has no
+ * commands. Only while nothing is being read. True: the entry after it may be announced, too.
+ * state_preload_progress: 0 if nothing is being read; otherwise it changes as long as the disk answers. */
+bool state_preload_run(struct state *state);
+uint64_t state_preloaded(const struct state *state);
+bool state_preload_entry(struct state *state, uint64_t index, const void *entry, size_t bytes);
+uint64_t state_preload_progress(const struct state *state);
+
 /* Raft loop. Ends the last entry's effects before the next entry does, and frees their memory. */
 void state_effects_release(struct state *state);
 
@@ -147,6 +160,9 @@ int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visi
 int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit, void *context);
 /* No key ends before that time. */
 uint64_t state_expires_first_ms(const struct state *state);
+/* Reads what state_expiring needs. False: call it again after the engine's on_ready. Lowers *until_ms to the
+ * time of the first call. */
+bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max);
 /* The first keys that end up to that time, at most n_max. For COMMAND_EXPIRE. */
 int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
                    void *context);

@@ -122,6 +122,11 @@ void sim_fibers_run(struct sim_node *node)
     }
 }
 
+bool sim_fiber_runs(void)
+{
+    return current != NULL;
+}
+
 bool sim_fiber_wait(uint64_t ms)
 {
     struct fiber *fiber = current;

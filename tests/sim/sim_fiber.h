@@ -24,6 +24,8 @@ uint64_t sim_fibers_due_ms(const struct sim_node *node);
 /* Gives a turn to each thread that is due. */
 void sim_fibers_run(struct sim_node *node);
 
+/* Whether the caller is a fiber. */
+bool sim_fiber_runs(void);
 /* Call this on a fiber: lets `ms` of simulated time pass. Returns false if somebody waits for the
  * end of the fiber. No time has passed then. */
 bool sim_fiber_wait(uint64_t ms);

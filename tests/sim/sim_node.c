@@ -5,6 +5,7 @@
 #include "lib/faults/libc_faults.h"
 #include "mover/mover.h"
 #include "peer/identity.h"
+#include "reader/pool.h"
 #include "sim/sim_call.h"
 #include "sim/sim_client.h"
 #include "sim/sim_counts.h"
@@ -29,6 +30,8 @@
 #define TRANSFER_BYTES     (4u << 20) /* Per second */
 #define LOG_RETAINED_BYTES (256u << 10)
 #define TRANSFER_LOG_BYTES (1u << 20)
+#define PRELOAD_MS_MAX     4
+#define PAGES_PER_MISSING  16
 #define COMMIT_PAUSE_MS    20 /* Before a received state becomes the live one */
 
 struct sim_node *sim_node_current;
@@ -198,6 +201,55 @@ static void receive(void *context, struct raft_message *message)
         return;
     }
     node->received(context, message);
+}
+
+/* ---- The index: some pages are not in memory, and preloads take a while ---- */
+
+bool resident_really(struct warm_read *read, struct warm_residency *residency,
+                     enum tiers_space space, const void *key,
+                     size_t key_len) __asm__("__real_warm_resident");
+bool resident_mostly(struct warm_read *read, struct warm_residency *residency,
+                     enum tiers_space space, const void *key,
+                     size_t key_len) __asm__("__wrap_warm_resident");
+bool submit_really(struct reader_pool *pool,
+                   struct reader_job *job) __asm__("__real_reader_pool_submit");
+bool submit_for_later(struct reader_pool *pool,
+                      struct reader_job *job) __asm__("__wrap_reader_pool_submit");
+
+bool resident_mostly(struct warm_read *read, struct warm_residency *residency,
+                     enum tiers_space space, const void *key, size_t key_len)
+{
+    return residency->without_values ? ++sim_node_current->pages_asked % PAGES_PER_MISSING != 0
+                                     : resident_really(read, residency, space, key, key_len);
+}
+
+bool submit_for_later(struct reader_pool *pool, struct reader_job *job)
+{
+    struct sim_node *node = sim_node_current;
+
+    if (node == NULL || pool != node->tiers->preload_pool) {
+        return submit_really(pool, job);
+    }
+    job->next = node->preloads;
+    node->preloads = job;
+    node->preloads_due_ms =
+        node->world->now_ms + node->pages_asked / PAGES_PER_MISSING % PRELOAD_MS_MAX;
+    return true;
+}
+
+void sim_node_preload(struct sim_node *node)
+{
+    struct warm_read *snapshot;
+    struct reader_job *job;
+
+    if (warm_read_open(node->tiers->warm, &snapshot) != 0) {
+        sim_fail("no memory for a snapshot");
+    }
+    while ((job = node->preloads) != NULL) {
+        node->preloads = job->next;
+        job->run(job, snapshot);
+    }
+    warm_read_close(snapshot);
 }
 
 /* ---- Start and end ---- */
@@ -429,6 +481,7 @@ uint64_t sim_node_due_ms(const struct sim_node *node)
                      sim_disk_due_ms(&node->disk),
                      sim_network_due_ms(&node->world->network, node->place),
                      node->mover_due_ms,
+                     node->preloads != NULL ? node->preloads_due_ms : SIM_NEVER,
                      sim_fibers_due_ms(node),
                      node->woken || sim_streams_wait(node) ? node->world->now_ms : SIM_NEVER};
     uint64_t due_ms = SIM_NEVER;
@@ -455,6 +508,9 @@ void sim_node_turn(struct sim_node *node)
     node->turned_ms = now;
     sim_loop_turn(&node->loop);
     sim_fibers_run(node);
+    if (node->preloads != NULL && node->preloads_due_ms <= now) {
+        sim_node_preload(node);
+    }
     if (node->mover_due_ms <= now && !node->failed && !node->crashing) {
         unsigned steps = 1 + (unsigned)random_below(&node->random, MOVER_STEPS_MAX);
         while (steps > 0 && mover_step(node->tiers->mover)) {

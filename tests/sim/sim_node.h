@@ -41,6 +41,8 @@ struct sim_node {
     bool log_disk_low;        /* As reported by statvfs() */
     bool tiers_disk_full;     /* Writes of the engine fail */
     unsigned crash_at_write;  /* Crash in the middle of the n-th write from now; 0: no crash */
+    struct reader_job *preloads; /* Jobs of the engine that wait for the SSD */
+    uint64_t preloads_due_ms, pages_asked;
     uint64_t mover_due_ms;
     uint64_t mover_pause_ms_max; /* Between two steps of the mover */
     bool woken;                  /* An item waits in its inbox */
@@ -88,6 +90,8 @@ uint64_t sim_wall_clock_ms(const struct sim_node *node);
 /* When the node has something to do; SIM_NEVER if nothing. */
 uint64_t sim_node_due_ms(const struct sim_node *node);
 void sim_node_turn(struct sim_node *node);
+/* Runs the jobs in `preloads`. */
+void sim_node_preload(struct sim_node *node);
 
 /* Like replica_submit(). */
 int sim_node_submit(struct sim_node *node, struct replica_operation *operation);

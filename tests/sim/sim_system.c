@@ -138,7 +138,11 @@ int join(pthread_t thread, void **ret_value)
 int cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex)
 {
     pthread_mutex_unlock(mutex);
-    sim_fiber_wait(1);
+    if (sim_fiber_runs()) {
+        sim_fiber_wait(1);
+    } else { /* A node that closes waits for nothing else */
+        sim_node_preload(sim_node_current);
+    }
     pthread_mutex_lock(mutex);
     return 0;
 }

@@ -269,6 +269,19 @@ static bool flush_hangs(struct replica *replica)
     return ++health->looks_without_flush * REPLICA_HOUSEKEEPING_MS > FLUSH_STALL_MS;
 }
 
+/* The loop does not wait for the pages of the index, so heartbeats go on while their disk hangs. */
+static bool preload_hangs(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    const uint64_t progress = state_preload_progress(replica->state);
+    if (progress == 0 || progress != health->preload_progress) {
+        health->preload_progress = progress;
+        health->looks_without_preload = 0;
+    }
+    return health->looks_without_preload++ * REPLICA_HOUSEKEEPING_MS >
+           STALL_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+}
+
 static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
 {
     const struct disk_room *room = &replica->health.room;
@@ -339,7 +352,8 @@ static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
     if (health->handovers > 0 && now_ms - health->handed_over_ms < wait_ms) {
         return health->handovers == 1;
     }
-    if (driver_transferring(&replica->driver) || !change_term_established(replica)) {
+    if (driver_transferring(&replica->driver) ||
+        (!change_term_established(replica) && !health->preload_hangs)) {
         return false;
     }
     raft_id successor = handover_to_healthy(replica);
@@ -390,12 +404,15 @@ static void refusal_tell(struct replica *replica, const char *refusal)
 void health_check(struct replica *replica)
 {
     const bool log_hangs = disk_hangs(replica);
-    const bool hangs = flush_hangs(replica) || log_hangs;
+    replica->health.preload_hangs = preload_hangs(replica);
+    const bool hangs = flush_hangs(replica) || log_hangs || replica->health.preload_hangs;
     disk_look(replica, DISK_CHECK_MS);
     state_ask(replica);
     if (hangs != replica->health.disk_hangs) {
         if (hangs) {
-            log_error("the disk of the raft log does not complete writes",
+            log_error(replica->health.preload_hangs
+                          ? "the disk of the warm tier does not complete reads"
+                          : "the disk of the raft log does not complete writes",
                       LOG_TEXT("directory", replica->options.directory));
         } else {
             log_info("the disk of the raft log completes writes again");

@@ -20,6 +20,8 @@ struct health {
     raft_index flush_asked; /* See truncate_flush_ask */
     uint64_t appends_done, looks_without_append;
     uint64_t durable_index, looks_without_flush;
+    uint64_t preload_progress, looks_without_preload;
+    bool preload_hangs;
     unsigned handovers;      /* Number of attempts since this leader became unhealthy */
     uint64_t handed_over_ms; /* When the last attempt began */
     raft_index lacks_behind; /* There is no room for the entries after this one; 0: there is */

@@ -250,7 +250,8 @@ static void keys_expire(struct replica *replica)
         now_ms < state_expires_first_ms(replica->state)) {
         return;
     }
-    struct expired *expired = malloc(sizeof(*expired));
+    leases->is_preloading = !state_expiring_preload(replica->state, &now_ms, COMMAND_OPS_MAX);
+    struct expired *expired = leases->is_preloading ? NULL : malloc(sizeof(*expired));
     if (expired == NULL) {
         return;
     }
@@ -490,6 +491,7 @@ void leases_forget(struct replica *replica, int status)
     free(leases->entries);
     leases->entries = NULL;
     leases->n = leases->capacity = 0;
+    leases->is_preloading = false;
     expiry_clock_stop(&leases->expiry_clock);
     renewals_return(replica, 0, status);
 }

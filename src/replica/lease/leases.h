@@ -42,6 +42,8 @@ struct leases {
     uint64_t first_ms;  /* No lease ends before */
     uint64_t note_ms;   /* When to note the next time */
     uint64_t expiring;  /* Log index of the last COMMAND_EXPIRE */
+    bool
+        is_preloading; /* The next one waits for the SSD: call leases_turn when the engine is ready */
     struct expiry_clock expiry_clock;
     /* Renewals that wait until a note is taken back, linked by item.next */
     struct replica_operation *renewing;

@@ -171,7 +171,8 @@ bool locks_result(struct replica *replica, struct replica_operation *operation, 
     size_t at;
     struct command_op op = lock_of(operation, &at);
     struct lock_queue **place = queue_place(locks, op.key, op.key_len);
-    bool waits = status == REPLICA_REFUSED && operation->refused_at == at &&
+    bool waits = driver_is_leader(&replica->driver) && status == REPLICA_REFUSED &&
+                 operation->refused_at == at &&
                  replica_now_ms(replica) < operation->wait_until_ms &&
                  locks->n < replica->options.operations_max / 2;
     if (waits && queue_make(place, op.key, op.key_len) != NULL) {

@@ -81,6 +81,12 @@ uint64_t state_expires_first_ms(const struct state *state)
     return UINT64_MAX;
 }
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): as state.h declares it */
+bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max)
+{
+    return true;
+}
+
 int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
                    void *context)
 {

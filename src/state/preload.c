@@ -1,0 +1,255 @@
+/* See preload.h. Errors are ignored: applying meets them again, or only waits for the disk. */
+#include "state/preload.h"
+
+#include "state/ranges.h"
+
+#include <string.h>
+
+/* Operations from which on no further entry is added. */
+#define OPS_ENOUGH 1024
+/* What a scan counts beside its keys: it may pass many deleted ones. */
+#define SCAN_KEYS 128
+
+int preload_open(struct preload *preload, struct store *store)
+{
+    *preload = (struct preload){.store = store};
+    return tiers_preload_open(store->tiers, &preload->engine);
+}
+
+void preload_close(struct preload *preload)
+{
+    tiers_preload_close(preload->engine);
+    store_keys_free(&preload->scans);
+    store_keys_free(&preload->keys);
+}
+
+void preload_clear(struct preload *preload)
+{
+    tiers_preload_clear(preload->engine);
+    preload->n_ops = 0;
+    preload->has_ranges = false;
+}
+
+/* ---- Keys and rows ---- */
+
+static void key_add(struct preload *preload, const void *key, size_t key_len)
+{
+    if (tiers_preload_key(preload->engine, TIERS_SPACE_USER, key, key_len) &&
+        preload->store->bound) {
+        (void)store_keys_add(&preload->keys, key, key_len);
+    }
+}
+
+static void row_add(struct preload *preload, enum store_row row, uint64_t number, const void *key,
+                    size_t key_len)
+{
+    unsigned char row_key[STORE_ROW_KEY_BYTES];
+    store_row_key(row, number, key, key_len, row_key);
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, row_key, sizeof(row_key));
+}
+
+/* The rows that belong to a version of a key. */
+static void bonds_add(struct preload *preload, const void *key, size_t key_len, uint64_t expires_ms,
+                      const struct tiers_claims *claims)
+{
+    if (expires_ms != 0) {
+        row_add(preload, STORE_ROW_EXPIRES, expires_ms, key, key_len);
+    }
+    if (claims->lease != 0) {
+        row_add(preload, STORE_ROW_LEASE_KEY, claims->lease, key, key_len);
+    }
+    if (claims->holder != 0) {
+        row_add(preload, STORE_ROW_LEASE_KEY, claims->holder, key, key_len);
+        row_add(preload, STORE_ROW_ORPHAN, claims->holder, key, key_len);
+        row_add(preload, STORE_ROW_DELAY, 0, key, key_len);
+    }
+}
+
+/* With `is_followed`, round 2 looks at the keys of the range. */
+static void range_add(struct preload *preload, enum tiers_space space, const void *from,
+                      size_t from_len, const void *to, size_t to_len, size_t keys_max,
+                      bool is_followed)
+{
+    const unsigned char space_byte = (unsigned char)space;
+    if (!tiers_preload_range(preload->engine, space, from, from_len, to, to_len,
+                             (uint32_t)keys_max)) {
+        return;
+    }
+    preload->has_ranges = true;
+    if (is_followed && (store_keys_add(&preload->scans, &space_byte, 1) != 0 ||
+                        store_keys_add(&preload->scans, from, from_len) != 0 ||
+                        store_keys_add(&preload->scans, to, to_len) != 0)) {
+        store_keys_free(&preload->scans);
+    }
+}
+
+/* The rows with numbers from `first` to `last`. */
+static void rows_add(struct preload *preload, enum store_row row, uint64_t first, uint64_t last,
+                     size_t keys_max, bool is_followed)
+{
+    unsigned char from[1 + COMMAND_ID_BYTES] = {(unsigned char)row};
+    unsigned char to[STORE_ROW_KEY_BYTES + 1];
+    memset(to, 0xff, sizeof(to));
+    to[0] = from[0];
+    command_id_encode(first, from + 1);
+    command_id_encode(last, to + 1);
+    range_add(preload, TIERS_SPACE_SYSTEM, from, sizeof(from), to, sizeof(to), keys_max,
+              is_followed);
+}
+
+static void lease_add(struct preload *preload, uint64_t lease)
+{
+    unsigned char row[1 + COMMAND_ID_BYTES] = {STORE_ROW_LEASE};
+    command_id_encode(lease, row + 1);
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, row, sizeof(row));
+}
+
+/* ---- Round 1 ---- */
+
+static void op_add(struct preload *preload, const struct command_op *op)
+{
+    if (op->type == COMMAND_OP_REQUEST || op->type == COMMAND_OP_AUTHOR) {
+        return;
+    }
+    if (ranges_has(op)) {
+        range_add(preload, TIERS_SPACE_USER, op->key, op->key_len, op->value, op->value_len,
+                  COMMAND_RANGE_KEYS_MAX,
+                  op->type == COMMAND_OP_DELETE_RANGE && preload->store->bound);
+        return;
+    }
+    key_add(preload, op->key, op->key_len);
+    if ((op->lease != 0 || op->expires_ms != 0) && tiers_preload_is_needed(preload->engine)) {
+        const struct tiers_claims claims = {.lease = op->lease,
+                                            .holder = op->type == COMMAND_OP_LOCK ? op->lease : 0};
+        bonds_add(preload, op->key, op->key_len, op->expires_ms, &claims);
+        if (op->lease != 0) {
+            lease_add(preload, op->lease);
+        }
+    }
+}
+
+static void lease_op_add(struct preload *preload, const struct command_view *command,
+                         uint64_t lease)
+{
+    if (command->type == COMMAND_LEASE_SET) {
+        lease_add(preload, lease);
+        return;
+    }
+    rows_add(preload, STORE_ROW_LEASE, lease, lease, 1, false);
+    if (command->type == COMMAND_LEASE_END) {
+        rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, COMMAND_RANGE_KEYS_MAX, true);
+        rows_add(preload, STORE_ROW_ORPHAN, lease, lease, 1, false);
+    }
+}
+
+static void commands_add(struct preload *preload, struct command_entry_view entry)
+{
+    uint64_t ended_ms = 0; /* When a lease last ended */
+    for (size_t i = 0; i < entry.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&entry, &command);
+        const enum command_type type = command.type;
+        const bool has_keys =
+            type == COMMAND_WRITE || type == COMMAND_TXN || type == COMMAND_EXPIRE;
+        const bool has_leases =
+            type == COMMAND_LEASE_SET || type == COMMAND_LEASE_END || type == COMMAND_LEASE_LEFT;
+        for (size_t k = 0; k < command.n_ops && (has_keys || has_leases); k++) {
+            struct command_op op;
+            command_view_next(&command, &op);
+            if (has_keys) {
+                op_add(preload, &op);
+            } else {
+                lease_op_add(preload, &command, command_id_decode(op.key));
+            }
+        }
+        preload->n_ops += command.n_ops;
+        ended_ms = type == COMMAND_LEASE_END ? command.time_ms : ended_ms;
+    }
+    if (ended_ms != 0) { /* See session_delays_sweep */
+        rows_add(preload, STORE_ROW_DELAY, 1, ended_ms, COMMAND_RANGE_KEYS_MAX, false);
+    }
+}
+
+bool preload_entry(struct preload *preload, struct command_entry_view entry)
+{
+    if (!tiers_preload_is_needed(preload->engine)) {
+        commands_add(preload, entry); /* The engine checks a sample */
+        if (!tiers_preload_is_needed(preload->engine)) {
+            return false;
+        }
+    }
+    commands_add(preload, entry);
+    preload->scan_keys_max = COMMAND_RANGE_KEYS_MAX + STORE_ENTRY_WORK;
+    /* The limits on ranges are those of one entry. */
+    return preload->n_ops < OPS_ENOUGH && !preload->has_ranges;
+}
+
+void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max)
+{
+    preload->scan_keys_max = SCAN_KEYS + n_max;
+    rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
+    if (!preload->has_ranges) { /* The engine has checked a page, which may have been missing */
+        rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
+    }
+}
+
+/* ---- Rounds 2 and 3 ---- */
+
+static int user_row_follow(void *context, const struct tiers_row *row)
+{
+    struct preload *preload = context;
+    bonds_add(preload, row->key, row->key_len, row->meta.expires_ms, &row->claims);
+    return --preload->scan_keys_max == 0;
+}
+
+static int system_row_follow(void *context, const struct tiers_row *row)
+{
+    struct preload *preload = context;
+    key_add(preload, row->value, row->value_len);
+    return --preload->scan_keys_max == 0;
+}
+
+static void scans_follow(struct preload *preload)
+{
+    const struct store_keys *scans = &preload->scans;
+    for (size_t i = 0, at = 0; i < scans->n && preload->scan_keys_max > SCAN_KEYS; i += 3) {
+        size_t from_len, to_len;
+        const unsigned char *space = store_keys_next(scans, &at, &from_len);
+        const void *from = store_keys_next(scans, &at, &from_len);
+        const void *to = store_keys_next(scans, &at, &to_len);
+        preload->scan_keys_max -= SCAN_KEYS;
+        (void)tiers_scan(preload->store->tiers, (enum tiers_space) * space, from, from_len, to,
+                         to_len, *space == TIERS_SPACE_USER ? user_row_follow : system_row_follow,
+                         preload);
+    }
+    store_keys_free(&preload->scans);
+}
+
+static void keys_follow(struct preload *preload)
+{
+    for (size_t i = 0, at = 0; i < preload->keys.n; i++) {
+        size_t key_len;
+        struct tiers_meta meta;
+        struct tiers_claims claims;
+        const void *key = store_keys_next(&preload->keys, &at, &key_len);
+        if (tiers_lookup(preload->store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims) ==
+            0) {
+            bonds_add(preload, key, key_len, meta.expires_ms, &claims);
+        }
+    }
+    store_keys_free(&preload->keys);
+}
+
+bool preload_run(struct preload *preload)
+{
+    while (tiers_preload_run(preload->engine)) {
+        if (preload->scans.n > 0) {
+            scans_follow(preload);
+        } else if (preload->keys.n > 0) {
+            keys_follow(preload);
+        } else {
+            return true;
+        }
+    }
+    return false;
+}
