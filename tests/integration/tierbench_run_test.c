@@ -394,6 +394,33 @@ static void a_run_of_one_sample_has_a_page_splits_and_a_line(void **state)
     }
 }
 
+static double frontier_us(const json_t *root, size_t i)
+{
+    const json_t *splits = json_object_get(policy_at(root, 0), "splits");
+
+    return number_in(json_array_get(json_object_get(splits, "frontier"), i), "latency_us");
+}
+
+/* The cheapest split has a sixteenth of the values in memory, and the others on the hard disk. */
+static void the_page_cache_is_not_priced_as_a_disk(void **state)
+{
+#define MOSTLY_COLD                                                                                \
+    "run", "--dir", data_dir, "--keys=4000", "--zipf=0", "--value-bytes=4KiB", "--read-share=1",   \
+        "--hot-bytes=1MiB", "--warm-bytes=2MiB", "--requests=4000", "--depth=1", "--format=json"
+    json_t *root = results_of(tierbench(MOSTLY_COLD, NULL));
+    const json_t *splits = json_object_get(policy_at(root, 0), "splits");
+
+    assert_true(number_in(json_object_get(splits, "latencies_us"), "ssd") >= 100);
+    assert_true(frontier_us(root, 0) > 8000 * 0.9);
+    json_decref(root);
+    root = results_of(tierbench(MOSTLY_COLD, "--latencies=0,100,90000000", NULL));
+    assert_true(frontier_us(root, 0) > 90000000 * 0.9);
+    char *text = json_dumps(json_object_get(root, "findings"), 0);
+    assert_contains(text, "faster than disks are, as happens with the page cache");
+    free(text);
+    json_decref(root);
+}
+
 /* Waits until a run has a process other than `former`. */
 static pid_t next_child_of(pid_t run, pid_t former)
 {
@@ -549,6 +576,7 @@ int main(void)
         TEST(each_round_begins_with_the_next_policy),
         TEST(table_and_csv_have_the_intervals),
         TEST(a_run_of_one_sample_has_a_page_splits_and_a_line),
+        TEST(the_page_cache_is_not_priced_as_a_disk),
         TEST(a_signal_is_named_with_its_policy_which_then_leaves_the_rounds),
         TEST(an_interrupted_run_reports_on_its_whole_rounds),
         TEST(the_findings_tell_how_little_of_a_trace_was_played),

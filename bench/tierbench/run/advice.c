@@ -57,7 +57,10 @@ static void tell_answer(json_t *findings, const struct run_options *options,
     if (split->feasible) {
         results_say(findings, "The cheapest split for a mean read of %s%s is an estimated %s.%s",
                     read_text(splits->target_us).text,
-                    options->target_us > 0 ? "" : ", as in this run,", sizes, segment);
+                    options->target_us > 0 ? ""
+                    : splits->raised       ? ", as with the sizes of this run,"
+                                           : ", as in this run,",
+                    sizes, segment);
     } else {
         results_say(
             findings, "No split meets the target of %s. The nearest takes an estimated %s: %s.%s",
@@ -73,11 +76,20 @@ void run_advice_doubts(json_t *sentences, const struct run_outcome *outcome,
     bool off = fmax(splits->predicted_us, measured->latency_us) >
                FACTOR_TOLERATED * fmin(splits->predicted_us, measured->latency_us);
 
+    if (splits->raised) {
+        results_say(sentences,
+                    "The run's reads were faster than disks are, as happens with the page cache. "
+                    "The splits take %s for memory, %s for the SSD and %s for the disk. Give "
+                    "--latencies for your own devices.",
+                    read_text(splits->latencies.memory).text, read_text(splits->latencies.ssd).text,
+                    read_text(splits->latencies.hdd).text);
+    }
     results_say(sentences,
-                "%sFor the sizes of this run the model predicts a mean read of %s; the run "
-                "measured %s. Check the split before you buy: run again with --hot-bytes %.0fKiB "
+                "%sFor the sizes of this run the model predicts a mean read of %s; %s %s. Check "
+                "the split before you buy: run again with --hot-bytes %.0fKiB "
                 "--warm-bytes %.0fKiB%s.",
                 off ? "Warning: the model is far off. " : "", read_text(splits->predicted_us).text,
+                splits->raised ? "with these latencies the run's reads take" : "the run measured",
                 read_text(measured->latency_us).text,
                 ceil(splits->cheapest.hot_bytes * sample_share / 1024 - 1e-6),
                 ceil(splits->cheapest.warm_bytes * sample_share / 1024 - 1e-6),

@@ -249,12 +249,14 @@ static json_t *json_of_splits(const struct run_outcome *outcome, const struct ru
         error |= json_array_append_new(frontier, json_of_split(&splits->frontier[i]));
     }
     run_advice_doubts(doubts, outcome, splits);
-    return json_pack("{s:o, s:o, s:o, s:f, s:b, s:f, s:f, s:f, s:o}", "frontier",
+    return json_pack("{s:o, s:o, s:o, s:f, s:b, s:f, s:f, s:f, s:o, s:{s:f, s:f, s:f}}", "frontier",
                      results_unless(error, frontier), "measured", json_of_split(&splits->measured),
                      "cheapest", json_of_split(&splits->cheapest), "target_us", splits->target_us,
                      "feasible", (int)splits->cheapest.feasible, "memory_cost", splits->memory_cost,
                      "predicted_us", splits->predicted_us, "sample_share",
-                     outcome->rounds[0]->sample_share, "doubts", doubts);
+                     outcome->rounds[0]->sample_share, "doubts", doubts, "latencies_us", "memory",
+                     splits->latencies.memory, "ssd", splits->latencies.ssd, "hdd",
+                     splits->latencies.hdd);
 }
 
 static json_t *json_of_outcome(const struct run_report *report, const struct run_outcome *outcome)

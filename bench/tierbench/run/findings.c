@@ -94,7 +94,8 @@ static void note_splits(const struct run_report *report, json_t *notes)
         if (!explained) {
             results_say(notes,
                         "The splits come from a model: a simulated hot tier, a warm tier with "
-                        "popular values, and the measured latency of each tier. Neither tier does "
+                        "popular values, and the latency of each tier, but at least that of "
+                        "--latencies. Neither tier does "
                         "better than in this run. The SSD includes the index and LMDB's pages. The "
                         "disk includes keys, headers, dead records and the newest segment.");
             explained = true;

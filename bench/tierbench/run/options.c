@@ -9,6 +9,8 @@
 #include <string.h>
 
 #define SAMPLES_MAX 1000000
+#define SSD_US      100
+#define HDD_US      8000
 
 static const struct option_entry entries[] = {
 #define X(type, field, text_default, least, most, help)                                            \
@@ -137,6 +139,20 @@ static int parse_model(struct run_options *options)
     return 0;
 }
 
+/* A run reads from the page cache whatever fits there, and its cold folder may be on an SSD. So only
+ * a modelled disk is taken as measured. */
+static int parse_latencies(struct run_options *options)
+{
+    options->latencies_min_us =
+        (struct tiers_cost_tiers){.ssd = SSD_US, .hdd = options->cold_modelled ? 0 : HDD_US};
+    if (options->latencies[0] != '\0' &&
+        !tiers_cost_tiers_parse(options->latencies, &options->latencies_min_us)) {
+        return options_refuse("latencies", options->latencies,
+                              "give three numbers separated by commas");
+    }
+    return 0;
+}
+
 static int derive_fields(struct run_options *options)
 {
     static const char *const formats[] = {"table", "csv", "json", NULL};
@@ -153,7 +169,8 @@ static int derive_fields(struct run_options *options)
         return options_refuse("prices", options->prices, "give three numbers separated by commas");
     }
     options->splits = options->format_kind != RUN_CSV || options->report[0] != '\0';
-    return derive_policies(options) == 0 ? parse_model(options) : -1;
+    return derive_policies(options) == 0 && parse_model(options) == 0 ? parse_latencies(options)
+                                                                      : -1;
 }
 
 int run_options_parse(struct run_options *options, int argc, char **argv)

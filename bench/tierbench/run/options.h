@@ -37,6 +37,8 @@
       "Delays the cold tier like a hard disk, for example seek_ms=8,mb_per_s=150.")                \
     X(count, direct_io, "0", 0, 1, "1 bypasses the page cache for the cold tier.")                 \
     X(text, prices, "4,0.1,0.02", 0, 0, "Prices of memory, SSD and HDD per GB and month.")         \
+    X(text, latencies, "", 0, 0,                                                                   \
+      "Least latencies of memory, SSD and HDD in us for the splits; by default 0,100,8000.")       \
     X(real, target_us, "0", 0, 1e9,                                                                \
       "Estimates the cheapest tier sizes for this mean read latency; 0 is that of the run.")       \
     X(text, format, "table", 0, 0, "Form of the report: table, csv or json.")                      \
@@ -57,6 +59,7 @@ struct run_options {
     size_t n_policies;
     enum run_format format_kind;
     struct tiers_cost_tiers prices_each;
+    struct tiers_cost_tiers latencies_min_us; /* The splits take no tier to be faster */
     bool splits; /* Some report shows the cost of other sizes of the tiers */
     bool cold_modelled;
     struct tiers_disk_model disk;

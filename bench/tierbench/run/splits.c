@@ -4,7 +4,8 @@
  * of values.
  *
  * The model needs a latency for each tier, and each at least that of the tier above. A short run
- * may lack one or measure them out of order. No assumption then makes a tier faster than it was. */
+ * may lack one or measure them out of order. No assumption then makes a tier faster than it was.
+ * The page cache is no disk, so that the options give each tier a least latency. */
 #include "tierbench/run/splits.h"
 
 #include <math.h>
@@ -31,6 +32,7 @@ struct model {
     double sorted; /* The warm tier's values: 1 if the most popular ones, 0 if chosen by chance */
     double scale;  /* From a sample to all keys */
     bool cold;     /* The cold tier answered reads. If not, the model's one is more of the SSD */
+    bool raised;   /* See struct run_splits */
     const char *unknown, *caveat;
     double predicted_us, share_cold_best; /* See struct run_splits */
 };
@@ -49,11 +51,12 @@ static bool hot_reads_stalled(const struct latency *latencies)
 }
 
 /* Returns false if the latencies allow no split. */
-static bool set_latencies(struct model *model, const struct latency *latencies)
+static bool set_latencies(struct model *model, const struct latency *latencies,
+                          const struct tiers_cost_tiers *least)
 {
-    double hot_us = hot_reads_stalled(latencies)
-                        ? latency_quantile_us(&latencies[TIERS_TIER_HOT], 0.5)
-                        : latency_mean_us(&latencies[TIERS_TIER_HOT]);
+    const struct latency *hot = &latencies[TIERS_TIER_HOT];
+    double hot_us =
+        hot_reads_stalled(latencies) ? latency_quantile_us(hot, 0.5) : latency_mean_us(hot);
     double warm_us = latency_mean_us(&latencies[TIERS_TIER_WARM]);
     double cold_us = latency_mean_us(&latencies[TIERS_TIER_COLD]);
     bool warm = latencies[TIERS_TIER_WARM].count > 0;
@@ -68,6 +71,11 @@ static bool set_latencies(struct model *model, const struct latency *latencies)
                          "unknown. Lower --hot-bytes, or use more keys.";
         return false;
     }
+    model->raised = hot_us < least->memory || (warm && warm_us < least->ssd) ||
+                    (model->cold && cold_us < least->hdd);
+    hot_us = fmax(hot_us, least->memory);
+    warm_us = fmax(warm_us, least->ssd);
+    cold_us = model->cold ? fmax(cold_us, least->hdd) : 0;
     if (!model->cold) {
         model->caveat = "The cold tier answered no read, so that the splits use only memory and "
                         "SSD. Lower --warm-bytes to include the cold tier.";
@@ -179,7 +187,7 @@ static bool fit(struct model *model, const struct run_options *options,
                 const struct tiers_stats *stats)
 {
     *model = (struct model){.input = first->model, .scale = 1 / first->sample_share};
-    if (!set_latencies(model, latencies)) {
+    if (!set_latencies(model, latencies, &options->latencies_min_us)) {
         return false;
     }
     /* Memory beyond the size of all data stays unused. */
@@ -324,6 +332,14 @@ void run_splits(const struct run_options *options, const struct run_outcome *out
                                       .measured = measured_split(outcome, model.scale),
                                       .predicted_us = model.predicted_us,
                                       .share_cold_best = model.share_cold_best};
+    ret_splits->latencies = model.input.latencies;
+    ret_splits->raised = model.raised;
+    if (model.raised) {
+        struct tiers_cost_split *measured = &ret_splits->measured;
+        measured->latency_us = measured->share_hot * model.input.latencies.memory +
+                               measured->share_warm * model.input.latencies.ssd +
+                               measured->share_cold * model.input.latencies.hdd;
+    }
     ret_splits->target_us =
         options->target_us > 0 ? options->target_us : ret_splits->measured.latency_us;
     ret_splits->cheapest = cheapest_for(&model, ret_splits->target_us);

@@ -19,10 +19,13 @@
 struct run_splits {
     const char *unknown; /* A sentence that says why the rest has no meaning; or NULL */
     const char *caveat;  /* A sentence on a latency that had to be assumed; or NULL */
+    struct tiers_cost_tiers latencies; /* Of one read, as the splits take them */
+    bool raised; /* A tier answered faster than options->latencies_min_us allows */
     double target_us;
     double memory_cost;
-    struct tiers_cost_split measured; /* What the run used and measured */
-    double predicted_us;              /* The model's mean read for the sizes of the run */
+    struct tiers_cost_split
+        measured;           /* What the run used and measured; if `raised`, with `latencies` */
+    double predicted_us;    /* The model's mean read for the sizes of the run */
     double share_cold_best; /* For these sizes, with the most popular values in the warm tier */
     struct tiers_cost_split cheapest;
     struct tiers_cost_split least, most; /* Only sizes: the range of `cheapest` over the rounds */

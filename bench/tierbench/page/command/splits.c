@@ -183,7 +183,7 @@ static void draw(struct page *page, struct lines *chart, const json_t *const *po
         page, "Cost against latency",
         "Each point is a split of the data over memory, SSD and disk. On the "
         "frontier no other split is "
-        "both cheaper and faster. Only this run is measured; the other "
+        "both cheaper and faster. Only the sizes and shares of this run are measured; the other "
         "points are estimates. The costs are those of the tiers. Unlike the cost in the "
         "other figures and tables, they leave out the engine's fixed memory. The disk of an "
         "estimate includes the newest segment, but its cost does not.");
