@@ -36,6 +36,8 @@ add_executable(plain_copy baselines/plain_copy.c baselines/loopback.c)
 target_link_libraries(plain_copy PRIVATE benchlib)
 add_executable(bare_quorum baselines/bare_quorum.c baselines/loopback.c)
 target_link_libraries(bare_quorum PRIVATE benchlib)
+add_executable(redis_commands baselines/redis_commands.c compare/documents.c)
+target_link_libraries(redis_commands PRIVATE benchlib)
 
 # The loads of the scripts.
 add_executable(write_load compare/write_load.c compare/writes.c)
@@ -45,7 +47,7 @@ target_link_libraries(watch_load PRIVATE benchlib)
 add_executable(folder_load compare/folder_load.c compare/writes.c)
 target_link_libraries(folder_load PRIVATE benchlib)
 file(GLOB tiers_load_sources CONFIGURE_DEPENDS compare/tiers_load/*.c)
-add_executable(tiers_load ${tiers_load_sources})
+add_executable(tiers_load ${tiers_load_sources} compare/documents.c)
 target_link_libraries(tiers_load PRIVATE benchlib)
 
 # Debian's library comes without a file for pkg-config. If it is missing, the target does not build
@@ -62,6 +64,20 @@ if(TIERKV_ZOOKEEPER AND TIERKV_ZOOKEEPER_INCLUDE AND TIERKV_ZOOKEEPER_LIBRARY)
 else()
   add_custom_target(zookeeper_load
                     COMMAND ${CMAKE_COMMAND} -E rm -f ${CMAKE_CURRENT_BINARY_DIR}/zookeeper_load)
+endif()
+
+# Likewise for RocksDB and bench/tiers.
+if(TIERKV_ROCKSDB)
+  find_path(TIERKV_ROCKSDB_INCLUDE rocksdb/c.h)
+  find_library(TIERKV_ROCKSDB_LIBRARY rocksdb)
+endif()
+if(TIERKV_ROCKSDB AND EXISTS "${TIERKV_ROCKSDB_INCLUDE}/rocksdb/c.h" AND TIERKV_ROCKSDB_LIBRARY)
+  add_executable(rocksdb_alone baselines/rocksdb_alone.c compare/documents.c)
+  target_include_directories(rocksdb_alone SYSTEM PRIVATE ${TIERKV_ROCKSDB_INCLUDE})
+  target_link_libraries(rocksdb_alone PRIVATE benchlib ${TIERKV_ROCKSDB_LIBRARY})
+else()
+  add_custom_target(rocksdb_alone
+                    COMMAND ${CMAKE_COMMAND} -E rm -f ${CMAKE_CURRENT_BINARY_DIR}/rocksdb_alone)
 endif()
 
 # These look inside libtiers as the tests do. So their sources stand with the tests: programs in this
@@ -119,7 +135,7 @@ foreach(part random folder)
 endforeach()
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.
-foreach(part hot range warm cold stream memory curve simulate)
+foreach(part hot range warm cold stream space memory curve simulate)
   add_test(NAME bench/tiers_${part}
            COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
   set_tests_properties(bench/tiers_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 2)

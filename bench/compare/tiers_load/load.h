@@ -19,8 +19,9 @@ struct load {
     unsigned depth; /* For all threads together */
     unsigned batch; /* Reads that a thread announces and begins together */
     double seconds;
-    double warmup; /* Seconds of the same load before it */
-    double theta;  /* Zipf's law chooses the keys to read; 0: uniform */
+    double warmup;  /* Seconds of the same load before it */
+    double theta;   /* Zipf's law chooses the keys to read; 0: uniform */
+    bool scattered; /* Documents are written in random order */
     struct zipf zipf;
     struct tiers *tiers;
 };
@@ -43,6 +44,8 @@ struct tiers_stats load_stats(struct load *load);
 
 /* ---- write.c ---- */
 
+/* Waits until the engine takes writes. */
+void load_await_ready(struct load *load);
 /* Puts all keys if `keep_every` is 0. Otherwise deletes all keys except each `keep_every`-th. */
 void load_apply_all(struct load *load, uint64_t keep_every);
 /* Writes all keys, waits until demotion has ended, and goes on like run_memory. */
@@ -62,6 +65,13 @@ void run_stay(struct load *load);
 void run_read(struct load *load);
 /* Reads keys that all fit in memory, with one thread and then with two. */
 void run_hot(struct load *load);
+
+/* ---- space.c ---- */
+
+/* Writes JSON documents into empty folders. Prints their space, and the bytes written to the SSD. */
+void run_documents(struct load *load);
+/* Reads these documents by Zipf's law, and prints the shares of the tiers. */
+void run_shares(struct load *load);
 
 /* ---- list.c ---- */
 

@@ -2,7 +2,7 @@
  * prints its figures as lines of NAME VALUE.
  *
  * Happy path: `fill` makes the folders that the other commands open. Each command prints its
- * measurements and closes the engine. Values are random bytes, because compression would make the
+ * measurements and closes the engine. Values other than documents are random bytes, because compression would make the
  * rates look better. The program exits with 1 after any error, because a benchmark with half of the
  * data would be worthless.
  */
@@ -23,15 +23,16 @@ const char *malloc_conf = "thp:always";
 static const struct {
     const char *name;
     void (*run)(struct load *load);
-} commands[] = {{"fill", run_fill}, {"demote", run_demote}, {"compact", run_compact},
-                {"read", run_read}, {"hot", run_hot},       {"stay", run_stay},
-                {"list", run_list}, {"memory", run_memory}};
+} commands[] = {{"fill", run_fill},    {"demote", run_demote}, {"compact", run_compact},
+                {"read", run_read},    {"hot", run_hot},       {"stay", run_stay},
+                {"list", run_list},    {"memory", run_memory}, {"documents", run_documents},
+                {"shares", run_shares}};
 
 static const char *usage =
     "usage: tiers_load COMMAND WARM_DIR COLD_DIR [NAME=NUMBER]...\n"
-    "commands: fill demote compact read hot stay list memory\n"
+    "commands: fill demote compact read hot stay list memory documents shares\n"
     "numbers: keys value_bytes threads depth seconds warmup hot_bytes warm_bytes map_bytes\n"
-    "         segment_bytes cold_limit direct_io io_uring batch zipf_percent\n";
+    "         segment_bytes cold_limit direct_io io_uring batch zipf_percent scattered\n";
 
 static void set_number(struct load *load, const char *assignment)
 {
@@ -68,6 +69,8 @@ static void set_number(struct load *load, const char *assignment)
         load->options.cold_write_bytes_per_second_max = number;
     } else if (NAMED("direct_io")) {
         load->options.direct_io = number != 0;
+    } else if (NAMED("scattered")) {
+        load->scattered = number != 0;
     } else if (NAMED("io_uring")) {
         tiers_io_uring_refuse(number == 0);
     } else {
@@ -91,10 +94,10 @@ int main(int argc, char **argv)
     for (int i = 4; i < argc; i++) {
         set_number(&load, argv[i]);
     }
-    if (load.keys == 0 || load.value_bytes == 0 || load.value_bytes % sizeof(uint64_t) != 0 ||
-        load.value_bytes > VALUE_BYTES_MAX || load.threads == 0 || load.threads > THREADS_MAX ||
-        load.theta >= 1 || load.keys > UINT32_MAX || load.depth < load.threads ||
-        load.depth > DEPTH_MAX || load.seconds <= 0) {
+    if (load.keys == 0 || load.value_bytes == 0 || load.value_bytes > VALUE_BYTES_MAX ||
+        load.threads == 0 || load.threads > THREADS_MAX || load.theta >= 1 ||
+        load.keys > UINT32_MAX || load.depth < load.threads || load.depth > DEPTH_MAX ||
+        load.seconds <= 0) {
         die("a number is out of its range", usage);
     }
     load.options.read_depth_max = load.depth / load.threads;

@@ -11,7 +11,7 @@
 #define STILL_SECONDS  3.0   /* Background work without progress for this time has ended */
 #define START_SECONDS  10.0  /* It has this time to begin */
 
-static void await_ready(struct load *load)
+void load_await_ready(struct load *load)
 {
     double began = clock_seconds(CLOCK_MONOTONIC);
 
@@ -34,12 +34,12 @@ void load_apply_all(struct load *load, uint64_t keep_every)
     tiers_position_applied(load->tiers, &position);
     for (uint64_t i = 0; i < load->keys; i++) {
         if (i % KEYS_PER_GROUP == 0) {
-            await_ready(load);
+            load_await_ready(load);
             tiers_apply_begin(load->tiers, ++position.index);
         }
         workload_wide_key(i, key);
         if (keep_every == 0) {
-            workload_random_fill(&random, value, load->value_bytes);
+            workload_random_fill(&random, value, (load->value_bytes + 7) / 8 * 8);
             check_engine(tiers_put(load->tiers, TIERS_SPACE_USER, key, WORKLOAD_WIDE_KEY_BYTES,
                                    value, load->value_bytes, 0, 0,
                                    tiers_revision_next(load->tiers)),
