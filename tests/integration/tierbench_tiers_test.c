@@ -3,11 +3,14 @@
 
 #include "lib/process.h"
 #include "lib/temp_folder.h"
+#include "lib/whole_file.h"
 
 #include <jansson.h>
 #include <math.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TIMEOUT_MS 300000
 #define PATH_BYTES (TEMP_FOLDER_PATH_BYTES + 32)
@@ -77,6 +80,42 @@ static void a_loop_defeats_lru_but_not_belady(void **state)
     json_decref(results);
 }
 
+static void assert_file_has(const char *path, const char *part)
+{
+    char *text = whole_file_read(path, NULL);
+
+    if (strstr(text, part) == NULL) {
+        fail_msg("\"%s\" is not in %s", part, path);
+    }
+    free(text);
+}
+
+static void page_and_plot_draw_the_rows_also_from_saved_results(void **state)
+{
+    char saved[PATH_BYTES], page[PATH_BYTES], plot[PATH_BYTES];
+    bool plots = access("/usr/bin/gnuplot", X_OK) == 0;
+
+    snprintf(saved, sizeof(saved), "%s/saved.json", temp_folder);
+    snprintf(page, sizeof(page), "%s/page.html", temp_folder);
+    snprintf(plot, sizeof(plot), "%s/plot.svg", temp_folder);
+    loop_write("r");
+    struct process_result result = tiers(trace_path, "--value-bytes=8000", "--warm-bytes=1700KiB",
+                                         "--requests=1600", "--format=json", "--output", saved,
+                                         "--report", page, "--plot", plots ? plot : "", NULL);
+    assert_int_equal(result.status, 0);
+    process_result_free(&result);
+    assert_file_has(page, "An LRU cache of the SSD's size misses 100");
+    if (plots) {
+        assert_file_has(plot, ">100.0 %<");
+    }
+    assert_int_equal(unlink(page), 0);
+    result = process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "report", saved, "--report", page, NULL);
+    assert_int_equal(result.status, 0);
+    process_result_free(&result);
+    assert_file_has(page, "<title>Hard disk: 100");
+    assert_file_has(page, "Written to the SSD");
+}
+
 /* Of each four rounds, only one reads existing keys. */
 static void writes_and_deletes_count_alike_in_all_rows_and_runs(void **state)
 {
@@ -114,6 +153,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, temp_folder_set_up, temp_folder_tear_down)
         TEST(a_loop_defeats_lru_but_not_belady),
+        TEST(page_and_plot_draw_the_rows_also_from_saved_results),
         TEST(writes_and_deletes_count_alike_in_all_rows_and_runs),
         TEST(the_table_has_the_rows_and_a_missing_trace_is_refused),
 #undef TEST

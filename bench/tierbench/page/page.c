@@ -26,13 +26,16 @@ struct command {
     const char *title;
     const char *subject; /* The member that says what was measured; NULL for two files */
     void (*write)(struct page *page, const json_t *results);
+    bool named; /* Its results must name it, too: another command has the same member */
 };
 
+/* The first that matches counts. */
 static const struct command commands[] = {
-    {"compare", "rows", "Two results compared", NULL, page_of_compare},
-    {"simulate", "results", "Miss ratios of eviction policies", "trace", page_of_simulate},
-    {"run", "policies", "Memory, SSD and disk under load", "load", page_of_run},
-    {"replay", "statuses", "A cluster under load", "load", page_of_replay},
+    {"tiers", "rows", "Placement on memory, SSD and hard disk", "load", page_of_tiers, true},
+    {"compare", "rows", "Two results compared", NULL, page_of_compare, false},
+    {"simulate", "results", "Miss ratios of eviction policies", "trace", page_of_simulate, false},
+    {"run", "policies", "Memory, SSD and disk under load", "load", page_of_run, false},
+    {"replay", "statuses", "A cluster under load", "load", page_of_replay, false},
 };
 
 static int refuse(const char *path, const char *why)
@@ -84,9 +87,12 @@ int page_check(const char *path)
 
 static const struct command *command_of(const json_t *results)
 {
+    const json_t *about = json_object_get(results, "about");
+
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
         const json_t *member = json_object_get(results, commands[i].member);
-        if (json_is_array(member) || json_is_object(member)) {
+        bool named = strcmp(member_text(about, "command"), commands[i].name) == 0;
+        if ((json_is_array(member) || json_is_object(member)) && (named || !commands[i].named)) {
             return &commands[i];
         }
     }

@@ -4,8 +4,11 @@
 
 #include "tierbench/base/ending.h"
 #include "tierbench/base/output.h"
+#include "tierbench/base/plot.h"
+#include "tierbench/page/page.h"
 #include "tierbench/tiers/ideal.h"
 #include "tierbench/tiers/play.h"
+#include "tierbench/tiers/plot.h"
 #include "tierbench/tiers/report.h"
 
 #include <string.h>
@@ -36,6 +39,9 @@ static const struct option_entry entries[] = {
     OPTION(text, "dir", dir, "", 0, 0, "Directory for the data. The data is removed at the end."),
     OPTION(text, "format", format, "table", 0, 0, "Form of the report: table or json."),
     OPTION(text, "output", output, "", 0, 0, "File for the report instead of standard output."),
+    OPTION(text, "report", report, "", 0, 0,
+           "Also writes the report as one HTML page to this file."),
+    OPTION(text, "plot", plot, "", 0, 0, "File for a chart, .svg or .png. It needs gnuplot."),
 };
 
 static const struct option_table table = {
@@ -100,6 +106,12 @@ static int report_write(const struct placement_result *result)
     int error = strcmp(options->format, "json") == 0
                     ? output_write(options->output, output_json, results)
                     : output_write(options->output, placement_table, result);
+    if (options->report[0] != '\0' && page_write(results, options->report) != 0) {
+        error = -1;
+    }
+    if (options->plot[0] != '\0' && placement_plot(results, options->plot) != 0) {
+        error = -1;
+    }
     json_decref(results);
     return error;
 }
@@ -115,9 +127,12 @@ int placement_main(int argc, char **argv)
     if (parsed != 0) {
         return parsed > 0 ? 0 : 2;
     }
-    const char *const paths[] = {options.source.trace, options.output};
+    const char *const paths[] = {options.source.trace, options.output, options.report,
+                                 options.plot};
     if (output_check_apart(paths, 1, sizeof(paths) / sizeof(paths[0])) != 0 ||
-        output_check(options.output) != 0) {
+        output_check(options.output) != 0 ||
+        (options.report[0] != '\0' && page_check(options.report) != 0) ||
+        (options.plot[0] != '\0' && plot_check(options.plot) != 0)) {
         return 1;
     }
     if (source_open(&source, &options.source, text, sizeof(text)) != 0) {

@@ -10,7 +10,7 @@ struct placement_options {
     struct source_options source;
     double rate; /* Requests per second; 0: by the trace's times */
     uint64_t hot_bytes, warm_bytes;
-    const char *dir, *format, *output;
+    const char *dir, *format, *output, *report, *plot;
 };
 
 struct placement_row {

@@ -9,6 +9,8 @@
 
 void page_of_simulate(struct page *page, const json_t *results);
 
+void page_of_tiers(struct page *page, const json_t *results);
+
 void page_of_run(struct page *page, const json_t *results);
 
 void page_of_replay(struct page *page, const json_t *results);

@@ -1,0 +1,10 @@
+/* The chart of `tierbench tiers`: a bar for each row, divided by the tiers that answered its reads. */
+#ifndef TIERKV_BENCH_TIERBENCH_TIERS_PLOT_H
+#define TIERKV_BENCH_TIERBENCH_TIERS_PLOT_H
+
+#include <jansson.h>
+
+/* `results` is what placement_json() returns. Returns 0, or -1 after a message on stderr. */
+int placement_plot(const json_t *results, const char *path);
+
+#endif
