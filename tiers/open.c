@@ -15,6 +15,7 @@
 #include "profiler/profiler.h"
 #include "reader/pool.h"
 #include "reader/range.h"
+#include "warm/sweep.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -358,6 +359,9 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
         error = TIERS_CORRUPT;
     }
     if (error == 0) {
+        if (!options->compression_deferred) {
+            tiers_compression_begin(tiers);
+        }
         map_report(tiers);
         error = cold_tier_open(tiers, error_text, error_text_size);
     }
@@ -426,6 +430,11 @@ int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers, ch
                size_t error_text_size)
 {
     return engine_open(options, true, ret_tiers, error_text, error_text_size);
+}
+
+void tiers_compression_begin(struct tiers *tiers)
+{
+    warm_compression_begin(tiers->warm);
 }
 
 int tiers_close(struct tiers *tiers)

@@ -10,7 +10,7 @@
 #include "hot/dirty_view.h"
 #include "reader/rows.h"
 
-static int rows_visit(struct rows *rows, const void *to, size_t to_len,
+static int rows_visit(struct rows *rows, const void *to, size_t to_len, bool values,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     const struct row *row = NULL;
@@ -20,6 +20,12 @@ static int rows_visit(struct rows *rows, const void *to, size_t to_len,
     while ((error = rows_next(rows, &row)) == 0 && !rows_is_past(row, to, to_len)) {
         struct tiers_row found;
         rows_describe(row, &found);
+        if (!values) {
+            found.value = NULL;
+        } else if (row->record == NULL && row->item.frame != NULL &&
+                   (error = warm_value(rows->snapshot, &row->item, &found.value)) != 0) {
+            return error;
+        }
         int stopped = visit(context, &found);
         if (stopped != 0) {
             return stopped;
@@ -28,9 +34,9 @@ static int rows_visit(struct rows *rows, const void *to, size_t to_len,
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
-               const void *to, size_t to_len,
-               int (*visit)(void *context, const struct tiers_row *row), void *context)
+static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
+                     const void *to, size_t to_len, bool values,
+                     int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     struct dirty_view *view = NULL;
     struct warm_read *snapshot = NULL;
@@ -58,7 +64,7 @@ int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, si
     if (error == 0) {
         error = rows_begin(&rows, view, snapshot, space, from, from_len);
         if (error == 0) {
-            error = rows_visit(&rows, to, to_len, visit, context);
+            error = rows_visit(&rows, to, to_len, values, visit, context);
         }
         warm_read_end(snapshot);
     }
@@ -67,4 +73,18 @@ int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, si
     }
     dirty_view_close(view);
     return error;
+}
+
+int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
+               const void *to, size_t to_len,
+               int (*visit)(void *context, const struct tiers_row *row), void *context)
+{
+    return keys_scan(tiers, space, from, from_len, to, to_len, true, visit, context);
+}
+
+int tiers_scan_keys(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
+                    const void *to, size_t to_len,
+                    int (*visit)(void *context, const struct tiers_row *row), void *context)
+{
+    return keys_scan(tiers, space, from, from_len, to, to_len, false, visit, context);
 }

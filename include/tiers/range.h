@@ -25,6 +25,10 @@ struct tiers_row {
 int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
                const void *to, size_t to_len,
                int (*visit)(void *context, const struct tiers_row *row), void *context);
+/* The same, but rows have no values. So it decompresses none, and a damaged one cannot fail it. */
+int tiers_scan_keys(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
+                    const void *to, size_t to_len,
+                    int (*visit)(void *context, const struct tiers_row *row), void *context);
 
 /* A page of a range: its first keys, in order, all as they were at one position. The caller fills in
  * the first part, and keeps the struct until `done` has run or the read was cancelled. */

@@ -20,6 +20,9 @@ extern "C" {
     X(warm_free_bytes, gauge,                                                                      \
       "Bytes of free pages in the LMDB file, which it reuses before it grows")                     \
     X(warm_keys, gauge, "Keys in the warm index, including keys with a cold value")                \
+    X(warm_value_bytes, gauge, "Bytes of the user values in the warm tier, uncompressed")          \
+    X(warm_stored_bytes, gauge, "Bytes of the user values in the warm tier, as they are stored")   \
+    X(cold_value_bytes, gauge, "Bytes of the values in the cold tier, uncompressed")               \
     X(cold_keys, gauge, "Keys whose value is in the cold tier")                                    \
     X(cold_bytes, gauge, "Bytes of all cold segments")                                             \
     X(cold_live_bytes, gauge, "Bytes of cold records that are still in use")                       \

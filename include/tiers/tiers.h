@@ -239,6 +239,10 @@ struct tiers_options {
     /* Milliseconds of a monotonic clock. NULL: CLOCK_MONOTONIC. Unlike the others it is called on
      * any thread. */
     uint64_t (*now_ms)(void *context);
+
+    /* The warm tier compresses no value before tiers_compression_begin. Until then, releases 0.1 and
+     * 0.2 can read its file and its checkpoints. No effect on a state whose compression has begun. */
+    bool compression_deferred;
 };
 
 struct tiers;
@@ -257,6 +261,10 @@ int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers, ch
  * flush returned. Returns the result of the flush. Close all readers and checkpoints first. Records
  * that are still referenced stay valid. */
 int tiers_close(struct tiers *tiers);
+
+/* Ends compression_deferred, for good. Values that are stored already are compressed in the
+ * background. Any thread. */
+void tiers_compression_begin(struct tiers *tiers);
 
 /* ---------------------------------------------------------------------------- applier functions */
 

@@ -29,6 +29,8 @@
 /* Revisions that a reset of the cluster leaves out if it names none, as those of release 0.2 */
 #define RESET_BUMP        1000000
 #define VERSION_OF_LIMITS 2
+/* Before it, a member may need a state transfer, or a downgrade, without compressed values. */
+#define VERSION_OF_COMPRESSION 2
 
 struct state {
     struct store store;
@@ -80,6 +82,14 @@ static int row_load(void *context, const struct tiers_row *row)
     return cluster_load(&state->cluster, row->key, row->key_len, row->value, row->value_len);
 }
 
+static void cluster_version_follow(struct state *state)
+{
+    state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
+    if (state->cluster_version >= VERSION_OF_COMPRESSION) {
+        tiers_compression_begin(state->store.tiers);
+    }
+}
+
 int state_open(struct tiers *tiers, struct state **ret_state)
 {
     struct state *state = calloc(1, sizeof(*state));
@@ -93,7 +103,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
     int error = state->decompressor != NULL
                     ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
                     : TIERS_NO_MEMORY;
-    state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
+    cluster_version_follow(state);
     error = error == 0 ? preload_open(&state->preload, &state->store) : error;
     error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
@@ -361,7 +371,7 @@ static int apply_cluster_version(struct state *state, struct command_view *comma
         return TIERS_VERSION;
     }
     state->cluster_version = cluster_version;
-    state->store.has_limits = cluster_version >= VERSION_OF_LIMITS;
+    cluster_version_follow(state);
     state->members_changed = true;
     return store_row_put(&state->store, CLUSTER_VERSION_KEY, strlen(CLUSTER_VERSION_KEY), op.key,
                          op.key_len);

@@ -218,9 +218,9 @@ static void scans_follow(struct preload *preload)
         const void *from = store_keys_next(scans, &at, &from_len);
         const void *to = store_keys_next(scans, &at, &to_len);
         preload->scan_keys_max -= SCAN_KEYS;
-        (void)tiers_scan(preload->store->tiers, (enum tiers_space) * space, from, from_len, to,
-                         to_len, *space == TIERS_SPACE_USER ? user_row_follow : system_row_follow,
-                         preload);
+        (void)tiers_scan_keys(
+            preload->store->tiers, (enum tiers_space) * space, from, from_len, to, to_len,
+            *space == TIERS_SPACE_USER ? user_row_follow : system_row_follow, preload);
     }
     store_keys_free(&preload->scans);
 }

@@ -87,9 +87,9 @@ static int piece_scan(const struct ranges *ranges, const struct store *store,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     const bool is_last = piece + 1 == ranges->pieces + ranges->n;
-    const int error =
-        tiers_scan(store->tiers, TIERS_SPACE_USER, piece->key, piece->key_len,
-                   is_last ? NULL : piece[1].key, is_last ? 0 : piece[1].key_len, visit, context);
+    const int error = tiers_scan_keys(store->tiers, TIERS_SPACE_USER, piece->key, piece->key_len,
+                                      is_last ? NULL : piece[1].key, is_last ? 0 : piece[1].key_len,
+                                      visit, context);
     return error < 0 ? error : 0;
 }
 

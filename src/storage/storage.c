@@ -118,6 +118,7 @@ int storage_open(struct storage *storage, const struct config *config,
     options.scrub_interval_ms = config->scrub_interval;
     options.policy = config->policy;
     options.curve_off = !config->curve;
+    options.compression_deferred = true; /* Until every member can read it: see state/apply.c */
     options.context = storage;
     options.on_event = on_event;
     options.on_durable = on_durable;

@@ -4,6 +4,7 @@
 #include "lib/http.h"
 #include "lib/port.h"
 #include "lib/process.h"
+#include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 #include "lib/wait.h"
@@ -200,7 +201,7 @@ static void a_read_that_waits_for_the_disk_leaves_one_line(void **state)
 {
     static char value[LARGE_BYTES + 1];
     char target[32];
-    memset(value, 'v', LARGE_BYTES);
+    random_text(1, value, sizeof(value));
     node_start("--warm-bytes=1MiB");
     for (size_t i = 0; i < LARGE_KEYS; i++) {
         snprintf(target, sizeof(target), "/key/k%zu", i);

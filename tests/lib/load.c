@@ -67,7 +67,8 @@ static size_t value_make(const struct load *load, const char *key, uint64_t numb
     random_init(&random, number * 31 + load->options.seed);
     size_t length = head + random_below(&random, load->options.value_bytes - head);
     for (size_t i = head; i < length; i++) {
-        ret_value[i] = (char)('a' + (number + i) % 26);
+        ret_value[i] =
+            (char)('a' + random_below(&random, 26)); /* Keeps most of its size in the tiers */
     }
     return length;
 }

@@ -184,6 +184,17 @@ static bool large_delete_is_taken(struct story *story)
                 "{\"delete\":\"many1/\",\"prefix\":true}]}") == 200;
 }
 
+/* Whether an upgraded node stores compressed values, which no former release reads. */
+static bool compresses(struct story *story, size_t node)
+{
+    json_t *status = cluster_status(story->cluster, node);
+    json_t *tiers = json_object_get(status, "tiers");
+    bool less = json_integer_value(json_object_get(tiers, "warm_stored_bytes")) <
+                json_integer_value(json_object_get(tiers, "warm_value_bytes"));
+    json_decref(status);
+    return less;
+}
+
 /* ---- All nodes ---- */
 
 static void check(struct story *story)
@@ -224,6 +235,7 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
         if (i < NODES - 1) {
             assert_true(former_is_first ? !txn_is_taken(&story) : large_delete_is_taken(&story));
             check(&story);
+            assert_false(compresses(&story, first));
         }
         writes_pass(&story);
         kill_one(&story);
@@ -232,6 +244,7 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     WAIT_UNTIL(!large_delete_is_taken(&story));
     check(&story);
     for (size_t i = 0; i < NODES; i++) {
+        WAIT_UNTIL(compresses(&story, i));
         stop(&story, i);
         assert_false(former_goes_on(&story, i));
         start(&story, i, true);

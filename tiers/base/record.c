@@ -118,9 +118,10 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
     return record;
 }
 
-struct tiers_record *record_new(enum tiers_space space, const void *key, size_t key_len,
-                                const void *value, size_t value_len, const struct tiers_meta *meta,
-                                const struct tiers_claims *claims)
+struct tiers_record *record_blank_new(enum tiers_space space, const void *key, size_t key_len,
+                                      size_t value_len, const struct tiers_meta *meta,
+                                      const struct tiers_claims *claims, uint64_t digest,
+                                      void **ret_value)
 {
     bool has_claims = record_claimed(claims);
     struct tiers_record *record = record_allocate(space, key, key_len, value_len, has_claims);
@@ -128,14 +129,24 @@ struct tiers_record *record_new(enum tiers_space space, const void *key, size_t 
         return NULL;
     }
     struct tiers_record_tail *tail = mutable_tail(record);
-    *tail = (struct tiers_record_tail){
-        .digest = record_digest(space, key, key_len, value, value_len, meta, claims),
-        .meta = *meta};
+    *tail = (struct tiers_record_tail){.digest = digest, .meta = *meta};
     if (has_claims) {
         memcpy(tail + 1, claims, sizeof(*claims));
     }
-    if (value_len > 0) {
-        memcpy(record->bytes + key_len, value, value_len);
+    *ret_value = record->bytes + key_len;
+    return record;
+}
+
+struct tiers_record *record_new(enum tiers_space space, const void *key, size_t key_len,
+                                const void *value, size_t value_len, const struct tiers_meta *meta,
+                                const struct tiers_claims *claims)
+{
+    void *room = NULL;
+    uint64_t digest = record_digest(space, key, key_len, value, value_len, meta, claims);
+    struct tiers_record *record =
+        record_blank_new(space, key, key_len, value_len, meta, claims, digest, &room);
+    if (record != NULL && value_len > 0) {
+        memcpy(room, value, value_len);
     }
     return record;
 }

@@ -28,6 +28,13 @@ struct tiers_record *record_new(enum tiers_space space, const void *key, size_t 
                                 const void *value, size_t value_len, const struct tiers_meta *meta,
                                 const struct tiers_claims *claims);
 
+/* Like record_new, but the caller writes the value to *ret_value before others see the record. The
+ * caller also makes sure that `digest` is right. */
+struct tiers_record *record_blank_new(enum tiers_space space, const void *key, size_t key_len,
+                                      size_t value_len, const struct tiers_meta *meta,
+                                      const struct tiers_claims *claims, uint64_t digest,
+                                      void **ret_value);
+
 /* Makes a record that stands for a deleted key. Its digest is 0. */
 struct tiers_record *record_tombstone_new(enum tiers_space space, const void *key, size_t key_len,
                                           uint64_t revision);

@@ -275,6 +275,12 @@ static void touched_add(struct cold *cold, struct cold_file *file)
     cold->touched[cold->n_touched++] = (struct cold_touched){.file = file};
 }
 
+static bool dictionary_fits(const struct cold *cold)
+{
+    return cold->dictionary != NULL &&
+           cold->segment_bytes / DICTIONARY_SHARE >= cold->dictionary->n_bytes;
+}
+
 static int active_create(struct cold *cold)
 {
     uint64_t id = cold->next_id++;
@@ -288,8 +294,7 @@ static int active_create(struct cold *cold)
     }
     cold->directory_changed = true;
     touched_add(cold, cold->active);
-    if (cold->dictionary != NULL &&
-        cold->segment_bytes / DICTIONARY_SHARE >= cold->dictionary->n_bytes) {
+    if (dictionary_fits(cold)) {
         cold_dictionary_retain(cold->dictionary);
         cold->active_dictionary = cold->dictionary;
     }
@@ -300,7 +305,9 @@ static int active_create(struct cold *cold)
 /* Makes sure that an active segment with room exists, and that the list of touched ones has it. */
 static int active_prepare(struct cold *cold)
 {
-    bool full = cold->active != NULL && cold_write_end(cold) >= cold->segment_bytes;
+    bool full =
+        cold->active != NULL && (cold_write_end(cold) >= cold->segment_bytes ||
+                                 (cold->active_dictionary == NULL && dictionary_fits(cold)));
     bool ready = cold->active != NULL && !full;
     if (ready && active_touched(cold)) {
         return 0;
@@ -343,6 +350,14 @@ int cold_append(struct cold *cold, enum tiers_space space, const void *key, size
                 const struct tiers_meta *meta, const void *value, size_t value_len,
                 struct cold_location *ret_location)
 {
+    return cold_append_frame(cold, space, key, key_len, meta, value, value_len,
+                             &(struct cold_frame){0}, ret_location);
+}
+
+int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
+                      const struct tiers_meta *meta, const void *value, size_t value_len,
+                      const struct cold_frame *frame, struct cold_location *ret_location)
+{
     if (cold->stopped) {
         return TIERS_STOPPED;
     }
@@ -375,6 +390,7 @@ int cold_append(struct cold *cold, enum tiers_space space, const void *key, size
         .meta = *meta,
         .value = value,
         .value_len = value_len,
+        .frame = *frame,
     };
     size_t n_bytes = cold_record_encode(cold->codec, &item, cold->active_dictionary,
                                         room != NULL ? room : cold->scratch);
@@ -525,8 +541,20 @@ int cold_dictionary_train(struct cold *cold, unsigned *ret_saved_percent)
     if (status != 0) {
         return status;
     }
+    cold_dictionary_use(cold, dictionary);
+    cold_dictionary_release(dictionary);
+    return 0;
+}
+
+void cold_dictionary_use(struct cold *cold, struct cold_dictionary *dictionary)
+{
     cold_dictionaries_put(&cold->dictionaries, dictionary);
+    cold_dictionary_retain(dictionary);
     cold_dictionary_release(cold->dictionary);
     cold->dictionary = dictionary;
-    return 0;
+}
+
+bool cold_has_dictionary(const struct cold *cold)
+{
+    return cold->dictionary != NULL;
 }

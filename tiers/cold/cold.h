@@ -69,6 +69,18 @@ int cold_append(struct cold *cold, enum tiers_space space, const void *key, size
                 const struct tiers_meta *meta, const void *value, size_t value_len,
                 struct cold_location *ret_location);
 
+/* A value that is compressed already. */
+struct cold_frame {
+    const void *bytes; /* A zstd frame that is shorter than the value. NULL: there is none */
+    size_t n_bytes;
+    uint32_t dictionary; /* The id of the one that it needs; 0: none */
+};
+
+/* Like cold_append. Stores the frame of the value, if it fits the segment's dictionary. */
+int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
+                      const struct tiers_meta *meta, const void *value, size_t value_len,
+                      const struct cold_frame *frame, struct cold_location *ret_location);
+
 /* Starts writing the buffered records, so that a cold_sync soon afterwards waits less. That
  * cold_sync reports any failure. */
 void cold_flush(struct cold *cold);
@@ -91,6 +103,11 @@ bool cold_dictionary_due(const struct cold *cold);
  * bytes of such values, and new segments carry it. TIERS_NOT_FOUND: it does not pay.
  * TIERS_NO_MEMORY. */
 int cold_dictionary_train(struct cold *cold, unsigned *ret_saved_percent);
+/* New segments carry this dictionary, which the cold tier retains. An active segment that has none
+ * ends with the next append. */
+struct cold_dictionary;
+void cold_dictionary_use(struct cold *cold, struct cold_dictionary *dictionary);
+bool cold_has_dictionary(const struct cold *cold);
 
 /* Frees the space of deleted segments that have no reader any more. */
 void cold_sweep(struct cold *cold);
@@ -124,6 +141,7 @@ struct cold_item {
     struct tiers_meta meta;
     const void *value; /* Decompressed */
     size_t value_len;
+    struct cold_frame frame; /* Only for encoding */
 };
 /* Reads a sealed segment record by record, in large sequential reads. Several scans may be open.
  * The caller may append, sync and delete meanwhile. TIERS_STALE: no such segment. TIERS_INVALID: it

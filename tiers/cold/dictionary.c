@@ -21,7 +21,8 @@
 #define COMPRESSION        3
 #define SAMPLES_BYTES      (1u << 20)
 #define SAMPLES_MAX        8192
-#define SAMPLES_MIN        256 /* Fewer say little about other values */
+#define SAMPLES_MIN        256                           /* Fewer say little about other values */
+#define SAMPLE_BYTES_MAX   (SAMPLES_BYTES / SAMPLES_MIN) /* Longer values give their beginning */
 #define SAMPLE_EVERY       8
 #define VALUE_MIN          32
 #define HELD_BACK          4 /* One sample in this many only judges */
@@ -127,10 +128,15 @@ bool cold_samples_ready(const struct cold_samples *samples)
 void cold_samples_add(struct cold_samples *samples, const void *value, size_t value_len)
 {
     samples->seen_bytes += value_len;
-    if (samples->seen_bytes < samples->begin_bytes || value_len < VALUE_MIN ||
-        value_len > COLD_DICTIONARY_VALUE_MAX || ++samples->seen % SAMPLE_EVERY != 0) {
-        return;
+    if (samples->seen_bytes >= samples->begin_bytes && value_len >= VALUE_MIN &&
+        value_len <= COLD_DICTIONARY_VALUE_MAX && ++samples->seen % SAMPLE_EVERY == 0) {
+        cold_samples_take(samples, value, value_len);
     }
+}
+
+void cold_samples_take(struct cold_samples *samples, const void *value, size_t value_len)
+{
+    value_len = value_len < SAMPLE_BYTES_MAX ? value_len : SAMPLE_BYTES_MAX;
     if (samples->n == SAMPLES_MAX || value_len > SAMPLES_BYTES - samples->n_bytes) {
         return;
     }

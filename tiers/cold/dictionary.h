@@ -3,7 +3,7 @@
  * The cold tier trains a dictionary from values on their way to the disk, and keeps it only if it
  * saves enough. Every segment begun while the dictionary is current has a copy behind its header
  * (cold/header.h). So a segment can be read, moved to another node and deleted on its own. Records
- * name their dictionary by its id.
+ * name their dictionary by its id. The warm tier trains its dictionaries in the same way.
  *
  * Memory holds one copy, shared by reference counts. No I/O. Dictionaries: any thread. Samples: the
  * mover.
@@ -48,6 +48,9 @@ void cold_samples_free(struct cold_samples *samples);
 
 /* Shows a value to the sampler, which may copy it. */
 void cold_samples_add(struct cold_samples *samples, const void *value, size_t value_len);
+
+/* The same, but the sampler leaves no value out while it has room. */
+void cold_samples_take(struct cold_samples *samples, const void *value, size_t value_len);
 
 /* Whether there are enough samples to train. */
 bool cold_samples_ready(const struct cold_samples *samples);

@@ -120,6 +120,12 @@ static void note_miss(struct cold_codec *codec)
 static size_t store_value(struct cold_codec *codec, const struct cold_item *item,
                           const struct cold_dictionary *dictionary, unsigned char *to)
 {
+    const struct cold_frame *frame = &item->frame;
+    if (frame->bytes != NULL && frame->dictionary == (dictionary != NULL ? dictionary->id : 0)) {
+        assert(frame->n_bytes < item->value_len);
+        memcpy(to, frame->bytes, frame->n_bytes);
+        return frame->n_bytes;
+    }
     if (dictionary != NULL && dictionary->id != codec->dictionary) {
         codec->dictionary = dictionary->id;
         codec->misses = 0;

@@ -31,22 +31,6 @@ uint64_t mover_copies_wait_ms(struct mover *mover, uint64_t now_ms)
     return rate_wait_ms(&mover->copies.rate, now_ms);
 }
 
-bool mover_dictionary_train(struct mover *mover)
-{
-    struct tiers *tiers = mover->tiers;
-    unsigned saved_percent = 0;
-    if (!cold_dictionary_due(tiers->cold)) {
-        return false;
-    }
-    if (cold_dictionary_train(tiers->cold, &saved_percent) == 0) {
-        engine_count(&tiers->counters.cold_dictionaries, 1);
-        engine_event(tiers, TIERS_EVENT_INFO, "dictionary_trained",
-                     "a new dictionary saves %u percent of small values in new cold segments",
-                     saved_percent);
-    }
-    return true;
-}
-
 /* ---- Copies ---- */
 
 void copies_sync(struct copies *copies, struct cold *cold, bool any)

@@ -79,7 +79,4 @@ void mover_copies_forget(struct mover *mover, uint64_t segment);
  * engine. */
 void mover_index_failed(struct mover *mover, int error, const char *what);
 
-/* Trains a dictionary for small values, if there are enough samples. True: it has tried. */
-bool mover_dictionary_train(struct mover *mover);
-
 #endif

@@ -198,7 +198,7 @@ static void remainder_add(struct demote_batch *batch, const struct demote_candid
         item.cold = true;
         item.location = candidate->location;
     }
-    batch->can_leave += !item.cold && controller_value_can_leave(item.value_len);
+    batch->can_leave += !item.cold && controller_value_can_leave(warm_stored_len(&item));
     batch->leaf_bytes += warm_leaf_bytes(batch->mover->tiers->warm, candidate->key_len, &item);
 }
 
@@ -207,7 +207,27 @@ static bool candidate_is_cold(const struct demote_batch *batch,
 {
     const struct controller_decision *decision = &batch->decision;
     return !candidate->item.cold && candidate->rank <= decision->demote_heat_max &&
-           candidate->item.value_len >= decision->demote_value_len_min;
+           warm_stored_len(&candidate->item) >= decision->demote_value_len_min;
+}
+
+/* TIERS_NOT_FOUND: its frame is damaged, and it stays. Reads and the scrubber report that. */
+static int candidate_append(struct demote_batch *batch, struct demote_candidate *candidate)
+{
+    struct tiers *tiers = batch->mover->tiers;
+    const struct warm_item *item = &candidate->item;
+    if (warm_stored_len(item) >= LARGE_VALUE_MIN) {
+        warm_value_prefetch(item);
+    }
+    const void *value = NULL;
+    int error = warm_value(batch->read, item, &value);
+    if (error) {
+        return error == TIERS_CORRUPT ? TIERS_NOT_FOUND : error;
+    }
+    const struct cold_frame frame = {.bytes = item->frame,
+                                     .n_bytes = item->frame_len,
+                                     .dictionary = warm_frame_dictionary(tiers->warm, item)};
+    return cold_append_frame(tiers->cold, TIERS_SPACE_USER, candidate->key, candidate->key_len,
+                             &item->meta, value, item->value_len, &frame, &candidate->location);
 }
 
 /* Appends the cold values. If the cold tier asks for a sync, the batch ends there. Meanwhile it
@@ -215,7 +235,6 @@ static bool candidate_is_cold(const struct demote_batch *batch,
  * disk has work while the next batch is collected. */
 static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
 {
-    struct cold *cold = batch->mover->tiers->cold;
     for (size_t i = 0; i < batch->n; i++) {
         if (ahead != NULL && i % APPENDED_AT_ONCE == APPENDED_AT_ONCE - 1) {
             collect_up_to(ahead, ahead->n + COLLECTED_AT_ONCE);
@@ -225,17 +244,16 @@ static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
         if (i + VALUES_AHEAD < batch->n &&
             candidate_is_cold(batch, &batch->candidates[i + VALUES_AHEAD])) {
             const struct warm_item *soon = &batch->candidates[i + VALUES_AHEAD].item;
-            prefetch_bytes(soon->value, soon->value_len);
+            prefetch_bytes(warm_stored_bytes(soon), warm_stored_len(soon));
         }
         if (!candidate_is_cold(batch, candidate)) {
             remainder_add(batch, candidate);
             continue;
         }
-        if (item->value_len >= LARGE_VALUE_MIN) {
-            warm_value_prefetch(item);
+        int error = candidate_append(batch, candidate);
+        if (error == TIERS_NOT_FOUND) {
+            continue;
         }
-        int error = cold_append(cold, TIERS_SPACE_USER, candidate->key, candidate->key_len,
-                                &item->meta, item->value, item->value_len, &candidate->location);
         if (error == TIERS_BUSY && i > 0) {
             batch->n = i;
             batch->last = false;
@@ -401,8 +419,8 @@ static int keys_compare(const void *a, size_t a_len, const void *b, size_t b_len
 static void item_prefetch(const struct demote_candidate *candidate)
 {
     const struct warm_item *item = &candidate->item;
-    bool in_leaf = !item->cold && item->value_len <= LEAF_VALUE_MAX;
-    prefetch_bytes(candidate->key, candidate->key_len + (in_leaf ? item->value_len : 0));
+    bool in_leaf = !item->cold && warm_stored_len(item) <= LEAF_VALUE_MAX;
+    prefetch_bytes(candidate->key, candidate->key_len + (in_leaf ? warm_stored_len(item) : 0));
 }
 
 /* See warm_repack_change. */

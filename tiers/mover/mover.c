@@ -42,6 +42,7 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     mover_flush_open(mover);
     mover_copies_open(mover);
     mover_compact_open(mover);
+    mover_compress_open(mover);
     mover_scrub_open(mover);
     mover_scrub_warm_open(mover);
     mover_control_open(mover);
@@ -125,6 +126,9 @@ bool mover_step(struct mover *mover)
         return false;
     }
     mover_control_step(mover);
+    if (mover_dictionary_train(mover)) {
+        return true;
+    }
     if (++mover->steps_since_scrub >= STEPS_PER_SCRUB) {
         mover->steps_since_scrub = 0;
         if (mover_scrub_step(mover)) {
@@ -147,7 +151,7 @@ bool mover_step(struct mover *mover)
         mover_promote_batch(mover);
         return true;
     }
-    if (mover_dictionary_train(mover) || mover_compact_step(mover)) {
+    if (mover_compact_step(mover) || mover_sweep_step(mover)) {
         return true;
     }
     return mover_scrub_step(mover) || (flushed && mover_flush_due(mover));

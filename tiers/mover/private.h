@@ -6,6 +6,7 @@
 #define TIERS_MOVER_PRIVATE_H
 
 #include "mover/compact.h"
+#include "mover/compress.h"
 #include "mover/control.h"
 #include "mover/copies.h"
 #include "mover/demote.h"
@@ -41,6 +42,7 @@ struct mover {
     struct mover_control control;
     struct mover_copies copies;
     struct mover_compaction compaction;
+    struct mover_compression compression;
     struct mover_troubles troubles;
     struct mover_scrub scrub;
     struct mover_scrub_warm scrub_warm;

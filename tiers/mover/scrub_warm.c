@@ -38,6 +38,12 @@ static void pages_tell(struct mover *mover, const struct warm_scrub_piece *pages
     struct tiers *tiers = mover->tiers;
     mover_scrub_pay(mover, pages->bytes_read);
     engine_count(&tiers->counters.warm_scrubbed_bytes, pages->bytes_read);
+    if (pages->dictionaries_damaged) {
+        engine_count(&tiers->counters.checksum_errors, 1);
+        engine_event(tiers, TIERS_EVENT_WARNING, "warm_dictionaries_damaged",
+                     "the stored dictionaries of the warm tier fail their check; they are written "
+                     "again from memory");
+    }
     if (pages->values_damaged > 0) {
         engine_count(&tiers->counters.checksum_errors, pages->values_damaged);
         engine_event(tiers, TIERS_EVENT_ERROR, "warm_value_damaged",

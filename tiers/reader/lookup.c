@@ -62,6 +62,27 @@ int reader_record_make(const struct query *query, const struct warm_item *item, 
     return 0;
 }
 
+/* As reader_record_make, for an item with a frame. */
+static int record_decompress(struct warm_read *snapshot, const struct query *query,
+                             const struct warm_item *item, struct tiers_record **ret_record)
+{
+    void *value = NULL;
+    struct tiers_record *record =
+        record_blank_new(query->space, query->key, query->key_len, item->value_len, &item->meta,
+                         &item->claims, item->digest, &value);
+    if (record == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int error = warm_value_copy(snapshot, item, value);
+    if (error || record_digest(query->space, query->key, query->key_len, value, item->value_len,
+                               &item->meta, &item->claims) != item->digest) {
+        tiers_record_release(record);
+        return error ? error : TIERS_CORRUPT;
+    }
+    *ret_record = record;
+    return 0;
+}
+
 int reader_warm_get(struct warm_read *snapshot, const struct query *query, bool prefetch,
                     struct tiers_record **ret_record, struct warm_item *ret_item)
 {
@@ -76,6 +97,9 @@ int reader_warm_get(struct warm_read *snapshot, const struct query *query, bool 
     }
     if (prefetch) {
         warm_value_prefetch(&item);
+    }
+    if (item.frame != NULL) {
+        return record_decompress(snapshot, query, &item, ret_record);
     }
     return reader_record_make(query, &item, item.value, item.value_len, ret_record);
 }

@@ -114,14 +114,30 @@ int page_value_put(struct page *page, const struct page_query *query, const stru
                       &row->claims) != cold->digest) {
         return TIERS_CORRUPT;
     }
-    memcpy(cold->value, value, value_len);
+    if (value != cold->value) {
+        memcpy(cold->value, value, value_len);
+    }
     row->value = cold->value;
     return 0;
 }
 
+/* As page_value_put, for an inline item of the snapshot. */
+static int inline_put(struct page *page, const struct page_query *query,
+                      const struct page_cold *cold, struct warm_read *snapshot,
+                      const struct warm_item *item)
+{
+    if (item->frame == NULL) {
+        return page_value_put(page, query, cold, item->value, item->value_len);
+    }
+    int error = item->value_len == page->rows[cold->row].value_len
+                    ? warm_value_copy(snapshot, item, cold->value)
+                    : TIERS_CORRUPT;
+    return error ? error : page_value_put(page, query, cold, cold->value, item->value_len);
+}
+
 /* Copies a value, or remembers where it lies. `room` is memory for it. */
-static int value_add(struct page *page, const struct page_query *query, const struct row *found,
-                     const void *value, unsigned char *room)
+static int value_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
+                     const struct row *found, const void *value, unsigned char *room)
 {
     struct tiers_row *row = &page->rows[page->n - 1];
     if (found->record != NULL) {
@@ -133,8 +149,8 @@ static int value_add(struct page *page, const struct page_query *query, const st
                              .value = room,
                              .digest = found->item.digest,
                              .location = found->item.location};
-    if (value != NULL) {
-        return page_value_put(page, query, &cold, value, row->value_len);
+    if (!found->item.cold) {
+        return inline_put(page, query, &cold, snapshot, &found->item);
     }
     if (cold_reserve(page) != 0) {
         return TIERS_NO_MEMORY;
@@ -143,8 +159,8 @@ static int value_add(struct page *page, const struct page_query *query, const st
     return 0;
 }
 
-static int row_add(struct page *page, const struct page_query *query, const struct row *found,
-                   size_t bytes)
+static int row_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
+                   const struct row *found, size_t bytes)
 {
     unsigned char *key = memory_take(page, bytes);
     if (key == NULL || rows_reserve(page, query->keys_max) != 0) {
@@ -156,7 +172,7 @@ static int row_add(struct page *page, const struct page_query *query, const stru
     memcpy(key, row->key, row->key_len);
     row->key = key;
     row->value = NULL;
-    return query->values ? value_add(page, query, found, value, key + row->key_len) : 0;
+    return query->values ? value_add(page, query, snapshot, found, value, key + row->key_len) : 0;
 }
 
 static int rows_copy(struct rows *rows, const struct page_query *query,
@@ -176,7 +192,7 @@ static int rows_copy(struct rows *rows, const struct page_query *query,
             return 0;
         }
         bytes_left -= bytes < bytes_left ? bytes : bytes_left;
-        error = row_add(page, query, found, bytes);
+        error = row_add(page, query, rows->snapshot, found, bytes);
         if (error) {
             return error;
         }
@@ -240,7 +256,7 @@ int page_cold_find(struct warm_read *snapshot, const struct page_query *query, s
         if (error == TIERS_NOT_FOUND || (error == 0 && item.digest != cold.digest)) {
             error = TIERS_STALE;
         } else if (error == 0 && !item.cold) {
-            error = page_value_put(page, query, &cold, item.value, item.value_len);
+            error = inline_put(page, query, &cold, snapshot, &item);
         } else if (error == 0) {
             cold.location = item.location;
             page->cold[n++] = cold;

@@ -37,7 +37,8 @@ int rows_begin(struct rows *rows, struct dirty_view *view, struct warm_read *sna
                enum tiers_space space, const void *from, size_t from_len);
 /* TIERS_NOT_FOUND: there are no more keys. */
 int rows_next(struct rows *rows, const struct row **ret_row);
-/* Fills in the row as callers of the engine see it. Its pointers are those of `row`. */
+/* Fills in the row as callers of the engine see it. Its pointers are those of `row`. A value that
+ * is cold or compressed is NULL. */
 void rows_describe(const struct row *row, struct tiers_row *ret_row);
 /* Whether the row lies at the end of the range or behind it. to_len 0: there is no end. */
 bool rows_is_past(const struct row *row, const void *to, size_t to_len);

@@ -128,19 +128,11 @@ static int content_check(struct walk *walk, const struct tour *tour, uint64_t nu
                          const struct warm_node *node, const MDB_val *data)
 {
     struct warm_item item;
-    int error = 0;
     switch (tour->content) {
     case CONTENT_FREE:
         return free_list_check(walk, number, data);
     case CONTENT_ITEMS:
-        error = warm_item_decode(&node->key, data, &item);
-        if (error == TIERS_VERSION) {
-            error_text_print(walk->pages.error_text, walk->pages.error_text_size,
-                             "%s has items of format 1, which this program does not read",
-                             walk->pages.name);
-            return error;
-        }
-        if (error) {
+        if (warm_item_decode(&node->key, data, &item) != 0) {
             return warm_pages_damaged(&walk->pages, number, "has an item that fails its check");
         }
         walk->found.digests += item.digest;

@@ -29,7 +29,7 @@ struct warm_check {
  * LMDB reads at opening: the meta pages, the tree of trees, and all other trees except the users'
  * items.
  *
- * 0, TIERS_CORRUPT, TIERS_VERSION, TIERS_IO or TIERS_NO_MEMORY. The result is 0, but not complete, if the file
+ * 0, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. The result is 0, but not complete, if the file
  * cannot be opened, is no LMDB file, or has another version. LMDB then refuses it. */
 int warm_check(const char *path, uint64_t bytes_max, struct warm_check *ret_check, char *error_text,
                size_t error_text_size);

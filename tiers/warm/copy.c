@@ -7,7 +7,6 @@
 #include "warm/copy.h"
 
 #include "base/file.h"
-#include "base/record.h"
 #include "warm/item.h"
 #include "warm/private.h"
 
@@ -21,13 +20,23 @@ struct warm_copy {
     struct warm *warm;
     MDB_txn *txn;
     MDB_cursor *cursor; /* NULL: no table yet */
+    enum warm_copy_table table;
     struct tiers_position position;
     uint64_t format;
 };
 
 static MDB_dbi database_of(const struct warm *warm, enum warm_copy_table table)
 {
+    if (table == WARM_COPY_DICTIONARIES) {
+        return warm->meta;
+    }
     return table == WARM_COPY_SEGMENTS ? warm->segments : warm->spaces[table];
+}
+
+static bool names_dictionaries(const MDB_val *key)
+{
+    return key->mv_size == strlen(WARM_META_DICTIONARIES) &&
+           memcmp(key->mv_data, WARM_META_DICTIONARIES, key->mv_size) == 0;
 }
 
 static int position_load(struct warm_copy *copy)
@@ -87,12 +96,18 @@ bool warm_copy_has_claims(const struct warm_copy *copy)
     return copy->format == WARM_FORMAT_CLAIMS;
 }
 
+bool warm_copy_has_frames(const struct warm_copy *copy)
+{
+    return copy->format == WARM_FORMAT_FRAMES;
+}
+
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table)
 {
     if (copy->cursor != NULL) {
         mdb_cursor_close(copy->cursor);
     }
     copy->cursor = NULL;
+    copy->table = table;
     return warm_error(mdb_cursor_open(copy->txn, database_of(copy->warm, table), &copy->cursor));
 }
 
@@ -102,6 +117,9 @@ int warm_copy_next(struct warm_copy *copy, const void **ret_key, size_t *ret_key
     MDB_val key;
     MDB_val data;
     int rc = mdb_cursor_get(copy->cursor, &key, &data, MDB_NEXT);
+    while (rc == 0 && copy->table == WARM_COPY_DICTIONARIES && !names_dictionaries(&key)) {
+        rc = mdb_cursor_get(copy->cursor, &key, &data, MDB_NEXT);
+    }
     if (rc != 0) {
         return warm_error(rc);
     }
@@ -134,7 +152,8 @@ struct warm_fill {
     size_t bytes; /* Of rows in the transaction */
     uint64_t digests;
     uint64_t segment_last;
-    bool has_claims;
+    uint64_t format;
+    unsigned dictionary_max; /* The highest number in an item */
 };
 
 int warm_fill_open(const char *directory, struct warm_fill **ret_fill, char *error_text,
@@ -152,6 +171,7 @@ int warm_fill_open(const char *directory, struct warm_fill **ret_fill, char *err
         warm_fill_close(fill);
         return error;
     }
+    fill->format = WARM_FORMAT;
     *ret_fill = fill;
     return 0;
 }
@@ -194,13 +214,23 @@ static int row_check(struct warm_fill *fill, enum warm_copy_table table, const v
     }
     MDB_val key_val = warm_val(key, key_len);
     MDB_val row_val = warm_val(row, row_len);
+    if (table == WARM_COPY_DICTIONARIES) {
+        fill->format = WARM_FORMAT_FRAMES;
+        return names_dictionaries(&key_val) && fill->warm->dictionaries.n == 0
+                   ? warm_dictionaries_load(&fill->warm->dictionaries, &row_val)
+                   : TIERS_CORRUPT;
+    }
     struct warm_item item;
     if (key_len == 0 || key_len > TIERS_KEY_BYTES_MAX ||
         warm_item_decode(&key_val, &row_val, &item) != 0) {
         return TIERS_CORRUPT;
     }
     fill->digests += item.digest;
-    fill->has_claims |= record_claimed(&item.claims);
+    fill->format = warm_format_with(fill->format, &item);
+    if (item.dictionary > fill->dictionary_max) {
+        fill->dictionary_max = item.dictionary;
+    }
+    warm_census_follow(&fill->warm->census, (enum tiers_space)table, &key_val, NULL, &item);
     return 0;
 }
 
@@ -208,6 +238,9 @@ int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table, const void
                   size_t key_len, const void *row, size_t row_len)
 {
     int error = row_check(fill, table, key, key_len, row, row_len);
+    if (table == WARM_COPY_DICTIONARIES) {
+        return error; /* warm_fill_end writes them */
+    }
     if (error == 0 && fill->txn != NULL && fill->bytes >= TRANSACTION_BYTES_MAX) {
         error = fill_commit(fill);
     }
@@ -233,7 +266,8 @@ static int meta_put(struct warm_fill *fill, const char *name, const unsigned cha
 
 int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
 {
-    if (fill->digests != position->state_hash) {
+    const struct warm *warm = fill->warm;
+    if (fill->digests != position->state_hash || fill->dictionary_max > warm->dictionaries.n) {
         return TIERS_CORRUPT;
     }
     int error = 0;
@@ -250,8 +284,14 @@ int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
     if (error == 0) {
         error = meta_put(fill, WARM_META_NEXT_SEGMENT, next, sizeof(next));
     }
-    if (error == 0 && fill->has_claims) {
-        error = warm_error(warm_format_put(fill->warm, fill->txn, WARM_FORMAT_CLAIMS));
+    if (error == 0) {
+        error = warm_error(warm_format_put(warm, fill->txn, fill->format));
+    }
+    if (error == 0 && fill->format == WARM_FORMAT_FRAMES) {
+        error = warm_error(warm_dictionaries_put(&warm->dictionaries, fill->txn, warm->meta));
+    }
+    if (error == 0) {
+        error = warm_error(warm_census_put(&warm->census, fill->txn, warm->meta));
     }
     if (error == 0) {
         error = fill_commit(fill);

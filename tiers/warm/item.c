@@ -7,6 +7,7 @@
 
 #include "base/little_endian.h"
 #include "base/record.h"
+#include "warm/dictionaries.h"
 
 #include <assert.h>
 #include <string.h>
@@ -15,8 +16,9 @@
 
 /* Added up, they make the first byte. */
 enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2 };
-/* Format 1, which no release has written. */
-enum { FORMAT_1_INLINE = 0x10, FORMAT_1_COLD = 0x11 };
+/* The first bytes of compressed items. Release 0.2 looks at the items before the row of the format.
+ * It reports these two bytes as a format that it does not read, and any other as damage. */
+enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
 
 #define CHECK_BYTES  4
 #define PREFIX_BYTES (1 + CHECK_BYTES) /* The check covers the bytes after these */
@@ -91,7 +93,8 @@ size_t warm_item_size(const struct warm_item *item)
              varint_size(item->claims.lock_index) + varint_size(item->claims.lock_token);
     }
     if (!item->cold) {
-        return n + item->value_len;
+        return n + (item->frame != NULL ? varint_size(item->dictionary) : 0) +
+               warm_stored_len(item);
     }
     return n + varint_size(item->location.segment) + varint_size(item->location.offset) +
            varint_size(item->location.bytes);
@@ -131,16 +134,14 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
         out = varint_put(out, item->location.segment);
         out = varint_put(out, item->location.offset);
         out = varint_put(out, item->location.bytes);
+    } else if (item->frame != NULL) {
+        header[0] = claimed ? FRAME_CLAIMED : FRAME;
+        out = varint_put(out, item->dictionary);
+        memcpy(out, item->frame, item->frame_len);
     } else if (item->value_len > 0) {
         memcpy(out, item->value, item->value_len);
     }
     little_endian_put(header + 1, item_checksum(key, header, (size_t)(out - header)), CHECK_BYTES);
-}
-
-bool warm_item_may_be_cold(const MDB_val *data)
-{
-    const unsigned char *in = data->mv_data;
-    return data->mv_size > 0 && (in[0] & ~ITEM_CLAIMED) == (FORMAT_2 | ITEM_COLD);
 }
 
 /* An item without claims has the other kind. */
@@ -153,6 +154,17 @@ static bool claims_get(struct cursor *cursor, struct tiers_claims *claims)
     return record_claimed(claims);
 }
 
+static bool frame_get(struct cursor *cursor, struct warm_item *item)
+{
+    uint64_t dictionary = varint_get(cursor);
+    size_t frame_len = (size_t)(cursor->end - cursor->next);
+    item->dictionary = (uint8_t)dictionary;
+    item->frame = cursor->next;
+    item->frame_len = (uint32_t)frame_len;
+    return !cursor->damaged && dictionary <= WARM_DICTIONARIES_MAX && frame_len > 0 &&
+           frame_len < item->value_len;
+}
+
 int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *ret_item)
 {
     const unsigned char *in = data->mv_data;
@@ -160,10 +172,12 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
     if (n < PREFIX_BYTES + 8) {
         return TIERS_CORRUPT;
     }
-    if ((in[0] & ~(ITEM_COLD | ITEM_CLAIMED)) != FORMAT_2) {
-        return in[0] == FORMAT_1_INLINE || in[0] == FORMAT_1_COLD ? TIERS_VERSION : TIERS_CORRUPT;
+    bool compressed = in[0] == FRAME || in[0] == FRAME_CLAIMED;
+    if (!compressed && (in[0] & ~(ITEM_COLD | ITEM_CLAIMED)) != FORMAT_2) {
+        return TIERS_CORRUPT;
     }
-    struct warm_item item = {.cold = warm_item_may_be_cold(data),
+    bool claimed = compressed ? in[0] == FRAME_CLAIMED : (in[0] & ITEM_CLAIMED) != 0;
+    struct warm_item item = {.cold = !compressed && (in[0] & ITEM_COLD) != 0,
                              .stored = in,
                              .digest = little_endian_get(in + PREFIX_BYTES, 8)};
     struct cursor cursor = {.next = in + PREFIX_BYTES + 8, .end = in + n};
@@ -173,7 +187,7 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
     item.meta.version = varint_get(&cursor);
     item.meta.flags = varint_get(&cursor);
     item.meta.expires_ms = varint_get(&cursor);
-    bool complete = (in[0] & ITEM_CLAIMED) == 0 || claims_get(&cursor, &item.claims);
+    bool complete = !claimed || claims_get(&cursor, &item.claims);
     if (!complete || cursor.damaged || value_len > TIERS_VALUE_BYTES_MAX ||
         age > item.meta.mod_revision || item.meta.version == 0) {
         return TIERS_CORRUPT;
@@ -189,13 +203,17 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
             return TIERS_CORRUPT;
         }
         item.location.bytes = (uint32_t)record_bytes;
+    } else if (compressed) {
+        if (!frame_get(&cursor, &item)) {
+            return TIERS_CORRUPT;
+        }
     } else {
         if ((size_t)(cursor.end - cursor.next) != value_len) {
             return TIERS_CORRUPT;
         }
         item.value = cursor.next;
     }
-    size_t header_len = n - (item.cold ? 0 : (size_t)value_len);
+    size_t header_len = (size_t)(cursor.next - in);
     if (little_endian_get(in + 1, CHECK_BYTES) != item_checksum(key, in, header_len)) {
         return TIERS_CORRUPT;
     }
@@ -207,7 +225,8 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
 bool warm_stored_is(const struct warm_stored *stored, const struct warm_item *item)
 {
     assert(!item->cold);
-    size_t header_len = (size_t)((const char *)item->value - (const char *)item->stored);
-    return stored->n_bytes == header_len + item->value_len &&
+    size_t header_len =
+        (size_t)((const char *)warm_stored_bytes(item) - (const char *)item->stored);
+    return stored->n_bytes == header_len + warm_stored_len(item) &&
            memcmp(stored->bytes, item->stored, header_len) == 0;
 }

@@ -1,16 +1,18 @@
 /* The codec for the bytes under a key in the warm index. Pure.
  *
- * An item, format 2 (integers are little-endian; "varint" is unsigned LEB128, shortest form only):
+ * An item (integers are little-endian; "varint" is unsigned LEB128, shortest form only):
  *
- *   u8      format and kind: 0x20 inline, 0x21 cold; 0x22 and 0x23: the same with claims
+ *   u8      format and kind: 0x20 inline, 0x21 cold; 0x22 and 0x23: the same with claims;
+ *           0x10 inline and compressed, 0x11 the same with claims
  *   u32     check
  *   u64     digest
  *   varint  value_len, mod_revision, mod_revision - create_revision, version, flags, expires_ms
  *   claims: varint lease, holder, lock_index, lock_token; not all of them are 0
  *   inline: the value
+ *   compressed: varint number of the dictionary or 0, then a zstd frame that is shorter than the value
  *   cold:   varint segment, offset, bytes of the record
  *
- * The check is the low half of an XXH3-64 over everything behind it, except an inline value. Its
+ * The check is the low half of an XXH3-64 over everything behind it, except a value or a frame. Its
  * seed is the XXH3-64 of the key plus the first byte. It protects the header on its own: the digest
  * can only be checked together with the value.
  *
@@ -36,11 +38,7 @@ size_t warm_item_size(const struct warm_item *item);
 /* Writes exactly warm_item_size bytes. */
 void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *ret_bytes);
 
-/* 0, TIERS_CORRUPT, or TIERS_VERSION for an item of format 1. An inline value points into the
- * data. */
+/* 0 or TIERS_CORRUPT. An inline value or a frame points into the data. */
 int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *ret_item);
-
-/* Looks at the first byte only. False: the item is surely not cold. */
-bool warm_item_may_be_cold(const MDB_val *data);
 
 #endif

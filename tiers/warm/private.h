@@ -1,10 +1,12 @@
 /* Shared by the files of the warm tier: warm.c (opening), read.c, write.c, segment.c, repack.c,
- * page_fill.c, copy.c, resident.c, scrub.c. No other part of the engine includes it.
+ * sweep.c, page_fill.c, copy.c, resident.c, scrub.c. No other part of the engine includes it.
  */
 #ifndef TIERS_WARM_PRIVATE_H
 #define TIERS_WARM_PRIVATE_H
 
+#include "warm/census.h"
 #include "warm/check.h"
+#include "warm/codec.h"
 #include "warm/row.h"
 #include "warm/warm.h"
 
@@ -15,10 +17,11 @@
 #define WARM_FILE_MODE  0600
 #define WARM_PATH_BYTES 4096
 
-/* The index has the higher format from its first item with claims on. An older program then refuses
- * it, instead of taking the item for damage. */
+/* The index has a higher format from its first item with claims on, and from its first frame or
+ * dictionary on. An older program then refuses it, instead of taking the item for damage. */
 #define WARM_FORMAT        2
 #define WARM_FORMAT_CLAIMS 3
+#define WARM_FORMAT_FRAMES 4
 
 struct warm {
     MDB_env *env;
@@ -35,6 +38,12 @@ struct warm {
     uint64_t map_bytes;
     uint64_t write_memory_bytes; /* See warm_write_memory_set */
     _Atomic uint64_t commits;    /* See warm_read_refresh */
+    atomic_bool compresses;      /* See warm_compression_begin */
+    struct warm_dictionaries dictionaries;
+    /* These three belong to the writer. */
+    bool dictionaries_due; /* The next commit must write their row */
+    struct warm_encoder encoder;
+    struct warm_census census;
     /* The mutex guards the following fields. They describe the last committed transaction. */
     pthread_mutex_t mutex;
     struct tiers_position position;
@@ -73,6 +82,7 @@ struct warm_write {
     struct warm_usage usage;
     uint64_t next_segment;
     uint64_t format;
+    struct warm_census census;
     uint64_t passed_digests; /* Growth of the digests that the scrubber has already passed */
     bool disk_short; /* At the beginning. By the time of a failure, space may be free again */
 };
@@ -80,6 +90,8 @@ struct warm_write {
 /* Translates an error of LMDB: 0, an MDB_ code or an errno value. */
 int warm_error(int lmdb_error);
 
+/* The lowest format that is not below `format` and has such items. */
+uint64_t warm_format_with(uint64_t format, const struct warm_item *item);
 /* The row that names the format. Returns an error of LMDB. */
 int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
 /* TIERS_CORRUPT: it is missing or damaged. TIERS_VERSION: it names an unknown format. */

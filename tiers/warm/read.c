@@ -32,6 +32,7 @@ struct warm_read {
     struct warm_ahead ahead;
     const void *long_value; /* The last one met, in the map; NULL: none */
     size_t long_value_len;
+    struct warm_decoder decoder;
     bool begun;
     uint64_t commits; /* That warm_read_refresh knows the snapshot to have */
 };
@@ -57,6 +58,7 @@ void warm_read_close(struct warm_read *read)
     if (read->txn != NULL) {
         mdb_txn_abort(read->txn);
     }
+    warm_decoder_free(&read->decoder);
     free(read);
 }
 
@@ -78,6 +80,7 @@ void warm_read_end(struct warm_read *read)
 {
     assert(read->begun);
     mdb_txn_reset(read->txn);
+    warm_buffer_trim(&read->decoder.value);
     read->begun = false;
 }
 
@@ -127,13 +130,28 @@ int warm_get(struct warm_read *read, enum tiers_space space, const void *key, si
 void warm_value_prefetch(const struct warm_item *item)
 {
     size_t page_bytes = (size_t)getpagesize();
-    if (item->cold || item->value_len < page_bytes) {
+    if (item->cold || warm_stored_len(item) < page_bytes) {
         return;
     }
-    uintptr_t value = (uintptr_t)item->value;
+    uintptr_t value = (uintptr_t)warm_stored_bytes(item);
     uintptr_t first = value - value % page_bytes;
     /* Only advice: if it fails, copying the value reads the pages. */
-    (void)madvise((void *)first, value - first + item->value_len, MADV_WILLNEED);
+    (void)madvise((void *)first, value - first + warm_stored_len(item), MADV_WILLNEED);
+}
+
+int warm_value_copy(struct warm_read *read, const struct warm_item *item, void *ret_bytes)
+{
+    return warm_decode_to(&read->decoder, &read->warm->dictionaries, item, ret_bytes);
+}
+
+int warm_value(struct warm_read *read, const struct warm_item *item, const void **ret_value)
+{
+    return warm_decode(&read->decoder, &read->warm->dictionaries, item, ret_value);
+}
+
+uint32_t warm_frame_dictionary(const struct warm *warm, const struct warm_item *item)
+{
+    return item->dictionary != 0 ? warm->dictionaries.ids[item->dictionary - 1] : 0;
 }
 
 const struct warm *warm_read_warm(const struct warm_read *read)

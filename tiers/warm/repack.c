@@ -24,6 +24,7 @@
 
 struct taking {
     struct warm_write *write;
+    enum tiers_space space;
     warm_repack_change change;
     void *context;
     size_t leaf_bytes_max;
@@ -32,20 +33,19 @@ struct taking {
     size_t anchored;               /* Since the last anchor, which is included; 0: no anchor yet */
 };
 
-/* Moves the live record from the old item's segment to the new item's. */
-static int item_live_move(struct taking *taking, const MDB_val *key, const MDB_val *data,
-                          const struct warm_item *changed)
+/* Counts the change of an item: in the sums, and in the live records of both segments. */
+static int item_count(struct taking *taking, const MDB_val *key, const MDB_val *data,
+                      const struct warm_item *changed)
 {
+    struct warm_write *write = taking->write;
     struct warm_item item;
-    int error = 0;
-    if (warm_item_may_be_cold(data)) {
-        error = warm_item_decode(key, data, &item);
-        if (error == 0) {
-            error = warm_segment_live_remove(taking->write, &item.location);
-        }
+    int error = warm_item_decode(key, data, &item);
+    if (error == 0) {
+        write->format = warm_format_with(write->format, changed);
+        warm_census_follow(&write->census, taking->space, key, &item, changed);
+        error = item.cold ? warm_segment_live_remove(write, &item.location) : 0;
     }
-    return error == 0 && changed->cold ? warm_segment_live_add(taking->write, &changed->location)
-                                       : error;
+    return error == 0 && changed->cold ? warm_segment_live_add(write, &changed->location) : error;
 }
 
 /* Adds the item under the cursor to `fill`, perhaps changed. *ret_taken: it was added. */
@@ -64,7 +64,7 @@ static int item_take(struct taking *taking, const MDB_val *key, const MDB_val *d
         }
         warm_item_encode(&changed, key, out);
         *ret_taken = true;
-        return item_live_move(taking, key, data, &changed);
+        return item_count(taking, key, data, &changed);
     }
     *ret_taken = data->mv_size <= taking->leaf_bytes_max;
     if (*ret_taken) {
@@ -152,7 +152,7 @@ uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct w
 {
     size_t in_leaf = warm_leaf_bytes(warm, key_len, item);
     uint64_t share = warm->page_bytes / ((warm->page_bytes - PAGE_HEADER_BYTES) / in_leaf);
-    if (item->cold || item->value_len < in_leaf) {
+    if (item->cold || warm_stored_len(item) < in_leaf) {
         return share;
     }
     uint64_t n = PAGE_HEADER_BYTES + warm_item_size(item) + warm->page_bytes - 1;
@@ -165,6 +165,7 @@ int warm_repack(struct warm_write *write, enum tiers_space space, const void *fi
 {
     MDB_cursor *cursor = NULL;
     struct taking taking = {.write = write,
+                            .space = space,
                             .change = change,
                             .context = context,
                             .leaf_bytes_max = write->warm->page_bytes / 4};

@@ -21,6 +21,9 @@
 #include <string.h>
 #include <unistd.h>
 
+/* Decoding this many bytes counts as much as reading one. */
+#define DECODED_PER_READ 8
+
 /* In the order of a pass. */
 enum { FREE, META, SEGMENTS, SYSTEM, USER, N_TREES };
 
@@ -40,6 +43,8 @@ struct warm_scrub {
     unsigned depth;       /* Of the current tree */
     unsigned char *value; /* Data from overflow pages */
     size_t value_size;
+    struct warm_decoder decoder;
+    uint64_t decoded_bytes; /* In this step, beyond those that were read */
     struct warm_scrub_piece piece;
 
     unsigned tree;                           /* The current tree */
@@ -108,6 +113,7 @@ void warm_scrub_close(struct warm_scrub *scrub)
     if (scrub != NULL) {
         scrub->warm->scrub = NULL;
         (void)close(scrub->pages.fd);
+        warm_decoder_free(&scrub->decoder);
         free(scrub->value);
         free(scrub->memory);
         free(scrub);
@@ -220,9 +226,17 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *
         return warm_pages_damaged(&scrub->pages, number, "has an item that fails its check");
     }
     *digests += item.digest;
-    if (!item.cold &&
-        record_digest(space, key->mv_data, key->mv_size, item.value, item.value_len, &item.meta,
-                      &item.claims) != item.digest &&
+    if (item.cold) {
+        return 0;
+    }
+    const void *value = NULL;
+    int error = warm_decode(&scrub->decoder, &scrub->warm->dictionaries, &item, &value);
+    if (error == TIERS_NO_MEMORY) {
+        return error;
+    }
+    scrub->decoded_bytes += item.value_len - warm_stored_len(&item);
+    if ((error || record_digest(space, key->mv_data, key->mv_size, value, item.value_len,
+                                &item.meta, &item.claims) != item.digest) &&
         scrub->piece.values_damaged++ == 0) {
         scrub->piece.damaged_revision = item.meta.mod_revision;
     }
@@ -244,6 +258,12 @@ static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, con
     case USER:
         return item_check(scrub, number, key, data, digests);
     default:
+        if (key->mv_size == strlen(WARM_META_DICTIONARIES) &&
+            memcmp(key->mv_data, WARM_META_DICTIONARIES, key->mv_size) == 0 &&
+            !warm_dictionaries_intact(data)) {
+            scrub->piece.dictionaries_damaged = true;
+            scrub->warm->dictionaries_due = true;
+        }
         return 0;
     }
 }
@@ -307,6 +327,12 @@ static int node_check(struct warm_scrub *scrub, uint64_t number, const struct wa
     return error != 0 ? error : scrubbed_content_check(scrub, number, &node->key, &data, digests);
 }
 
+/* A few pages of frames may hold many megabytes of values. */
+static bool step_is_full(const struct warm_scrub *scrub, uint64_t bytes)
+{
+    return scrub->pages.bytes_read + scrub->decoded_bytes / DECODED_PER_READ >= bytes;
+}
+
 /* Checks the leaf's nodes behind the hand, and moves the hand. Large values may divide a leaf into
  * several steps. After a failure neither hand nor sum have moved. */
 static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
@@ -326,7 +352,7 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
             return error;
         }
         last = node.key;
-        if (scrub->pages.bytes_read >= bytes) {
+        if (step_is_full(scrub, bytes)) {
             break;
         }
     }
@@ -403,7 +429,7 @@ static int tree_scrub(struct warm_scrub *scrub, const struct tree *tree, uint64_
         error = leaf_enter(scrub, 0, true);
     }
     while (error == 0 && (error = scrubbed_leaf_check(scrub, bytes)) == 0 &&
-           scrub->pages.bytes_read < bytes) {
+           !step_is_full(scrub, bytes)) {
         error = leaf_next(scrub);
     }
     return error;
@@ -481,18 +507,20 @@ int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_
 {
     scrub->piece = (struct warm_scrub_piece){0};
     scrub->pages.bytes_read = 0;
+    scrub->decoded_bytes = 0;
     int error = scrub_metas_read(scrub);
     struct tree trees[N_TREES];
     if (error == 0) {
         error = trees_find(scrub, trees);
     }
-    while (error == 0 && scrub->pages.bytes_read < bytes) {
+    while (error == 0 && !step_is_full(scrub, bytes)) {
         error = tree_scrub(scrub, &trees[scrub->tree], bytes);
         if (error == TIERS_NOT_FOUND) {
             scrub->hand_len = 0;
             error = ++scrub->tree == N_TREES ? scrub_pass_end(scrub) : 0;
         }
     }
+    warm_buffer_trim(&scrub->decoder.value);
     scrub->piece.bytes_read = scrub->pages.bytes_read;
     *ret_piece = scrub->piece;
     return error;

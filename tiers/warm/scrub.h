@@ -6,7 +6,8 @@
  * - each page has the kind that its parent expects, and its nodes fill exactly their room;
  * - keys are in order, and lie between those that lead to them;
  * - lists of free pages are in order;
- * - each item and row passes its check, and each inline value fits its digest.
+ * - each item and row passes its check, and each inline value fits its digest;
+ * - the row of the dictionaries passes its check. If not, the next commit writes it again from memory.
  *
  * At its end the digests of all items must add up to the state hash; otherwise keys are lost. Each
  * commit adds its changes to the part that the pass has already seen.
@@ -30,6 +31,7 @@ struct warm_scrub_piece {
     uint64_t bytes_read;
     uint64_t values_damaged;   /* Inline values that do not fit their digest */
     uint64_t damaged_revision; /* Revision of the first of them */
+    bool dictionaries_damaged;
 };
 
 /* A warm tier has at most one scrubber, and must outlive it. 0, TIERS_NO_MEMORY, TIERS_IO,

@@ -10,6 +10,7 @@
 #include "base/error_text.h"
 #include "base/file.h"
 #include "base/little_endian.h"
+#include "base/record.h"
 #include "warm/layout.h"
 #include "warm/private.h"
 
@@ -329,6 +330,14 @@ static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
     return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
 }
 
+uint64_t warm_format_with(uint64_t format, const struct warm_item *item)
+{
+    if (!item->cold && item->frame != NULL) {
+        return WARM_FORMAT_FRAMES;
+    }
+    return format == WARM_FORMAT && record_claimed(&item->claims) ? WARM_FORMAT_CLAIMS : format;
+}
+
 int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format)
 {
     unsigned char row[FORMAT_ROW_BYTES] = FORMAT_MAGIC;
@@ -351,7 +360,7 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
         return TIERS_CORRUPT;
     }
     uint64_t format = little_endian_get(row + 8, 8);
-    if (format != WARM_FORMAT && format != WARM_FORMAT_CLAIMS) {
+    if (format < WARM_FORMAT || format > WARM_FORMAT_FRAMES) {
         return TIERS_VERSION;
     }
     *ret_format = format;
@@ -451,17 +460,45 @@ static uint64_t file_bytes(struct warm *warm)
     return ((uint64_t)info.me_last_pgno + 1) * warm->page_bytes;
 }
 
+/* Without its dictionaries an index of this format has lost its values. */
+static int dictionaries_load(struct warm *warm, MDB_txn *txn)
+{
+    if (warm->format != WARM_FORMAT_FRAMES) {
+        return 0;
+    }
+    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
+    MDB_val row;
+    int rc = mdb_get(txn, warm->meta, &key, &row);
+    if (rc != 0) {
+        return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+    }
+    return warm_dictionaries_load(&warm->dictionaries, &row);
+}
+
+static int census_load(struct warm *warm, MDB_txn *txn)
+{
+    int rc = warm_census_load(&warm->census, txn, warm->meta, warm->spaces[TIERS_SPACE_USER]);
+    warm->usage.sums = warm->census.sums;
+    atomic_store(&warm->compresses, warm->census.compresses);
+    return warm_error(rc);
+}
+
 static int contents_load(struct warm *warm, const char *directory, char *error_text,
                          size_t error_text_size)
 {
     MDB_txn *txn = NULL;
     bool made = false;
+    const char *part = "";
     int error = warm_error(mdb_txn_begin(warm->env, NULL, 0, &txn));
     if (error == 0 && (error = databases_open(warm, txn, &made)) == 0 &&
         (error = made ? warm_error(warm_format_put(warm, txn, WARM_FORMAT)) : 0) == 0 &&
         (error = warm_format_get(warm, txn, &warm->format)) == 0 &&
         (error = meta_load(warm, txn)) == 0 && (error = cold_usage_load(warm, txn)) == 0 &&
-        (error = warm_usage_measure(warm, txn, &warm->usage)) == 0) {
+        (error = warm_usage_measure(warm, txn, &warm->usage)) == 0 &&
+        (error = census_load(warm, txn)) == 0 && (error = dictionaries_load(warm, txn)) != 0) {
+        part = "the dictionaries of ";
+    }
+    if (error == 0) {
         error = warm_error(mdb_txn_commit(txn));
         txn = NULL;
     }
@@ -469,8 +506,8 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
         mdb_txn_abort(txn);
     }
     if (error) {
-        error_text_print(error_text, error_text_size, "cannot use %s/data.mdb: %s", directory,
-                         tiers_strerror(error));
+        error_text_print(error_text, error_text_size, "cannot use %s%s/data.mdb: %s", part,
+                         directory, tiers_strerror(error));
     }
     return error;
 }
@@ -528,6 +565,8 @@ void warm_close(struct warm *warm)
     if (warm->lock_fd >= 0) {
         close(warm->lock_fd);
     }
+    warm_encoder_free(&warm->encoder);
+    warm_dictionaries_free(&warm->dictionaries);
     pthread_mutex_destroy(&warm->mutex);
     free(warm);
 }

@@ -1,9 +1,10 @@
 /* The warm tier: one LMDB environment that indexes every key of the store.
  *
  * It has four trees: "user" and "system" (key to item, one per tiers_space), "segments" (cold
- * segment id to its byte counts) and "meta" (format, position, next segment id). A value lies in
- * the item itself (inline), or in a cold record that the item points to. One transaction changes
- * everything that belongs together: items, live bytes of segments, position.
+ * segment id to its byte counts) and "meta" (format, position, next segment id, dictionaries, sums).
+ * A value lies in the item itself (inline), plain or as a zstd frame. Or it lies in a cold record that
+ * the item points to. One transaction changes everything that belongs together: items, live bytes of
+ * segments, position.
  *
  * There is one write transaction at a time, always on the mover thread. Readers never block, and do
  * not block the writer. A commit is durable: LMDB calls fsync.
@@ -23,13 +24,34 @@ struct warm_write; /* The write transaction */
 
 struct warm_item {
     bool cold;
+    uint8_t dictionary; /* The number of the one that `frame` needs; 0: none */
     struct tiers_meta meta;
     struct tiers_claims claims; /* Zeros: none */
     uint64_t digest;
-    const void *stored;            /* Encoded, in the map. Valid as long as `value` */
-    const void *value;             /* If inline. Valid until the transaction ends or writes */
-    uint32_t value_len;            /* Length of the value, also if cold */
+    const void *stored; /* Encoded, in the map. Valid as long as `value` */
+    const void *value;  /* If inline and plain. Valid until the transaction ends or writes */
+    const void *frame;  /* In its place, if inline and compressed: see warm_value */
+    uint32_t value_len; /* Length of the plain value, also if cold */
+    uint32_t frame_len;
     struct cold_location location; /* Cold */
+};
+
+/* The bytes that an inline item has for its value, and their number. */
+static inline const void *warm_stored_bytes(const struct warm_item *item)
+{
+    return item->frame != NULL ? item->frame : item->value;
+}
+
+static inline uint32_t warm_stored_len(const struct warm_item *item)
+{
+    return item->frame != NULL ? item->frame_len : item->value_len;
+}
+
+/* Of the values of user keys. */
+struct warm_sums {
+    uint64_t value_bytes;      /* Inline values, plain */
+    uint64_t stored_bytes;     /* The same values as they are stored */
+    uint64_t cold_value_bytes; /* Cold values, plain */
 };
 
 struct warm_usage {
@@ -42,6 +64,7 @@ struct warm_usage {
     size_t write_keys_max;    /* See warm_write_keys_max */
     uint64_t write_pages_max; /* See warm_write_pages_max */
     uint64_t user_leaf_bytes; /* Size of all leaf pages of the tree "user" */
+    struct warm_sums sums; /* Too low until the sweep has counted an index of an earlier release */
 };
 
 struct warm_segment {
@@ -122,6 +145,15 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
 /* Call it between begin and end. Starts to read the pages of a long inline value in one piece.
  * Copying it would read them one by one. */
 void warm_value_prefetch(const struct warm_item *item);
+/* Call them between begin and end. 0, TIERS_NO_MEMORY, or TIERS_CORRUPT if the frame cannot be decoded.
+ * They do not check the digest.
+ *
+ * warm_value_copy decompresses an item that has a frame, into value_len bytes. warm_value gives the plain
+ * value of any inline item, valid until the next call or the end. */
+int warm_value_copy(struct warm_read *read, const struct warm_item *item, void *ret_bytes);
+int warm_value(struct warm_read *read, const struct warm_item *item, const void **ret_value);
+/* Any thread. The id of the dictionary of a frame that was decoded (cold_dictionary_id); 0: none. */
+uint32_t warm_frame_dictionary(const struct warm *warm, const struct warm_item *item);
 
 /* Bytes that an item with a key of this length takes of a leaf page. */
 size_t warm_leaf_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item);
@@ -138,7 +170,8 @@ int warm_write_get(struct warm_write *write, enum tiers_space space, const void 
                    size_t key_len, struct warm_item *ret_item);
 int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
              const struct warm_item *item);
-/* Puts an inline item with the content of the record, which is no tombstone. */
+/* Puts an inline item with the content of the record, which is no tombstone. May compress a user's
+ * value: see warm/sweep.h. */
 int warm_put_record(struct warm_write *write, const struct tiers_record *record);
 /* Puts the first of these records if they are a run: new keys without an old one between them. One by
  * one they would leave their pages half empty. The records are in key order, and at least WARM_RUN_MIN.

@@ -10,7 +10,6 @@
 
 #include "base/file.h"
 #include "base/prefetch.h"
-#include "base/record.h"
 #include "warm/item.h"
 #include "warm/page_fill.h"
 #include "warm/scrub.h"
@@ -30,6 +29,8 @@
 /* A run is copied before it is put. This much stays in the processor's cache. */
 #define RUN_BYTES_MAX         (128u << 10)
 #define RUN_PREFETCH_DISTANCE 4
+/* A value may join a run if it would be small at this ratio. */
+#define RUN_COMPRESSION 3
 
 uint64_t warm_disk_free_bytes(const struct warm *warm)
 {
@@ -96,22 +97,45 @@ int warm_write_begin(struct warm *warm, struct warm_write **ret_write)
     write->next_segment = warm->next_segment;
     write->format = warm->format;
     pthread_mutex_unlock(&warm->mutex);
+    write->census = warm->census;
+    if (!write->census.compresses && atomic_load(&warm->compresses)) {
+        write->census.compresses = true;
+        warm_census_pass_add(&write->census);
+    }
     *ret_write = write;
     return 0;
 }
 
 void warm_write_abort(struct warm_write *write)
 {
+    warm_buffer_trim(&write->warm->encoder.frame);
     mdb_txn_abort(write->txn);
     free(write);
+}
+
+/* Writes the rows of "meta" that follow from the other changes. */
+static int meta_rows_put(struct warm_write *write)
+{
+    const struct warm *warm = write->warm;
+    if (warm->dictionaries_due) {
+        write->format = WARM_FORMAT_FRAMES;
+    }
+    bool is_new = write->format != warm->format;
+    int rc = is_new ? warm_format_put(warm, write->txn, write->format) : 0;
+    if (rc == 0 && write->format == WARM_FORMAT_FRAMES && (is_new || warm->dictionaries_due)) {
+        rc = warm_dictionaries_put(&warm->dictionaries, write->txn, warm->meta);
+    }
+    write->usage.sums = write->census.sums;
+    return warm_write_error(write,
+                            rc != 0 ? rc : warm_census_put(&write->census, write->txn, warm->meta));
 }
 
 int warm_write_commit(struct warm_write *write)
 {
     struct warm *warm = write->warm;
     int error = warm_segment_changes_put(write);
-    if (error == 0 && write->format != warm->format) {
-        error = warm_write_error(write, warm_format_put(warm, write->txn, write->format));
+    if (error == 0) {
+        error = meta_rows_put(write);
     }
     if (error == 0) {
         error = warm_usage_measure(warm, write->txn, &write->usage);
@@ -120,8 +144,11 @@ int warm_write_commit(struct warm_write *write)
         warm_write_abort(write);
         return error;
     }
+    warm_buffer_trim(&warm->encoder.frame);
     error = warm_write_error(write, mdb_txn_commit(write->txn));
     if (error == 0) {
+        warm->census = write->census;
+        warm->dictionaries_due = false;
         pthread_mutex_lock(&warm->mutex);
         warm->position = write->position;
         warm->usage = write->usage;
@@ -264,9 +291,8 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
         return warm_write_error(write, rc);
     }
     warm_item_encode(item, &lookup, data.mv_data);
-    if (record_claimed(&item->claims)) {
-        write->format = WARM_FORMAT_CLAIMS;
-    }
+    write->format = warm_format_with(write->format, item);
+    warm_census_follow(&write->census, space, &lookup, &old, item);
     digest_follow(write, space, key, key_len, old.digest, item->digest);
     error = old.cold ? warm_segment_live_remove(write, &old.location) : 0;
     if (error == 0 && item->cold) {
@@ -275,7 +301,14 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
     return error;
 }
 
-static struct warm_item item_of(const struct tiers_record *record)
+static bool may_compress(const struct warm_write *write, const struct tiers_record *record)
+{
+    return record->value_len >= WARM_COMPRESSED_VALUE_MIN && write->census.compresses &&
+           record->space == TIERS_SPACE_USER;
+}
+
+/* Its frame is valid until the next call. */
+static struct warm_item item_of(struct warm_write *write, const struct tiers_record *record)
 {
     struct warm_item item = {.meta = *tiers_record_meta(record),
                              .digest = tiers_record_digest(record),
@@ -284,22 +317,31 @@ static struct warm_item item_of(const struct tiers_record *record)
     if (record->has_claims) {
         item.claims = *tiers_record_claims(record);
     }
+    if (may_compress(write, record)) {
+        (void)warm_encode(&write->warm->encoder, &write->warm->dictionaries, item.value, &item);
+    }
     return item;
 }
 
 int warm_put_record(struct warm_write *write, const struct tiers_record *record)
 {
-    const struct warm_item item = item_of(record);
+    const struct warm_item item = item_of(write, record);
     return warm_put(write, record->space, tiers_record_key(record), record->key_len, &item);
 }
 
-/* Whether the record is a plain, small item of the space that comes before the key `end`. */
+static bool is_small(const struct warm_write *write, size_t key_len, size_t stored_len)
+{
+    return key_len + stored_len <= write->warm->page_bytes / 4;
+}
+
+/* Whether the record may make a small item without claims, in the space and before the key `end`. */
 static bool run_takes(const struct warm_write *write, enum tiers_space space,
                       const struct tiers_record *record, const MDB_val *end)
 {
     MDB_val key = warm_val(tiers_record_key(record), record->key_len);
+    size_t hoped_len = record->value_len / (may_compress(write, record) ? RUN_COMPRESSION : 1);
     return record->space == space && !record->tombstone && !record->has_claims &&
-           record->key_len + record->value_len <= write->warm->page_bytes / 4 &&
+           is_small(write, record->key_len, hoped_len) &&
            mdb_cmp(write->txn, write->warm->spaces[space], &key, end) < 0;
 }
 
@@ -327,7 +369,10 @@ int warm_put_run(struct warm_write *write, const struct tiers_record *const *rec
         if (i + RUN_PREFETCH_DISTANCE < n) { /* Neighbours are mostly of one size */
             prefetch_bytes(records[i + RUN_PREFETCH_DISTANCE], records[i]->charge);
         }
-        const struct warm_item item = item_of(records[i]);
+        const struct warm_item item = item_of(write, records[i]);
+        if (!is_small(write, records[i]->key_len, warm_stored_len(&item))) {
+            break;
+        }
         key = warm_val(tiers_record_key(records[i]), records[i]->key_len);
         unsigned char *place = warm_page_fill_add(&fill, &key, warm_item_size(&item));
         if (place == NULL) {
@@ -335,9 +380,11 @@ int warm_put_run(struct warm_write *write, const struct tiers_record *const *rec
             break;
         }
         warm_item_encode(&item, &key, place);
+        write->format = warm_format_with(write->format, &item);
+        warm_census_follow(&write->census, space, &key, NULL, &item);
         digest_follow(write, space, key.mv_data, key.mv_size, 0, item.digest);
     }
-    error = error == 0 ? warm_page_fill_put(write, cursor, &fill, &key) : error;
+    error = error == 0 && i > 0 ? warm_page_fill_put(write, cursor, &fill, &key) : error;
     warm_page_fill_free(&fill);
     *ret_n = i;
     return error;
@@ -350,6 +397,8 @@ int warm_delete(struct warm_write *write, enum tiers_space space, const void *ke
     if (error) {
         return error == TIERS_NOT_FOUND ? 0 : error;
     }
+    const MDB_val deleted = warm_val(key, key_len);
+    warm_census_follow(&write->census, space, &deleted, &old, NULL);
     /* The look-up has left the cursor on the item. */
     digest_follow(write, space, key, key_len, old.digest, 0);
     error = warm_write_error(write, mdb_cursor_del(write->cursors[space], 0));

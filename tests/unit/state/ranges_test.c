@@ -300,6 +300,30 @@ static void a_node_with_too_many_services_is_not_removed_at_once(void **unused)
     node_close(node);
 }
 
+static bool stores_compressed(struct node *node)
+{
+    char value[2000] = "";
+    struct tiers_stats stats;
+    memset(value, 'v', sizeof(value) - 1);
+    assert_int_equal(apply_one(node, COMMAND_TXN, put("key", value)).status, 0);
+    assert_int_equal(tiers_flush(node->tiers), 0);
+    tiers_stats(node->tiers, &stats);
+    assert_int_equal(stats.warm_value_bytes, strlen(value));
+    return stats.warm_stored_bytes < stats.warm_value_bytes;
+}
+
+static void cluster_version_1_stores_no_compressed_value(void **unused)
+{
+    struct node *node = node_of_cluster_version(1);
+    assert_false(stores_compressed(node));
+    node_close(node);
+    node_open(node, "a");
+    assert_false(stores_compressed(node));
+    cluster_version_set(node, 2);
+    assert_true(stores_compressed(node));
+    node_close(node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -308,6 +332,7 @@ int main(void)
         IN_FOLDER(an_entry_that_has_done_enough_postpones_what_may_be_expensive),
         IN_FOLDER(long_keys_count_by_their_bytes),
         IN_FOLDER(cluster_version_1_has_no_limit_in_sum),
+        IN_FOLDER(cluster_version_1_stores_no_compressed_value),
         IN_FOLDER(the_sessions_that_end_with_a_node_share_one_limit),
         IN_FOLDER(a_node_with_too_many_services_is_not_removed_at_once),
     };

@@ -1,5 +1,5 @@
 /* The process ends, or the power fails, at every single point of a flush, a demotion, a promotion,
- * a compaction, the scrubber's finding of damage and the making of a new state: what was durable
+ * a compaction, compression, the scrubber's finding of damage and the making of a new state: what was durable
  * is there, nothing deleted comes back, and work goes on.
  *
  * TIERKV_CRASH_SEEDS: how many different subsets of what was not synced a power cut may lose at
@@ -99,6 +99,11 @@ static void no_crash_harms_a_compaction(void **state)
     every_point(*state, SCENARIO_COMPACTION);
 }
 
+static void no_crash_harms_compression(void **state)
+{
+    every_point(*state, SCENARIO_COMPRESSION);
+}
+
 /* What is damaged is lost with its record and named; all else outlives it. */
 static void no_crash_harms_what_the_scrubber_saves(void **state)
 {
@@ -126,6 +131,8 @@ static void each_scenario_does_its_kind_of_work(void **state)
     assert_true(stats_of(*state, SCENARIO_PROMOTION).promoted_warm_keys > 0);
     assert_true(stats_of(*state, SCENARIO_COMPACTION).compacted_segments > 1);
     assert_true(stats_of(*state, SCENARIO_COMPACTION).compacted_bytes > 0);
+    struct tiers_stats text = stats_of(*state, SCENARIO_COMPRESSION);
+    assert_true(text.warm_stored_bytes < text.warm_value_bytes);
 }
 
 static void the_scrubber_finds_the_damage_and_saves_the_rest(void **state)
@@ -144,6 +151,7 @@ int main(void)
         cmocka_unit_test(no_crash_harms_a_demotion),
         cmocka_unit_test(no_crash_harms_a_promotion),
         cmocka_unit_test(no_crash_harms_a_compaction),
+        cmocka_unit_test(no_crash_harms_compression),
         cmocka_unit_test_setup_teardown(the_scrubber_finds_the_damage_and_saves_the_rest,
                                         scenario_damage, scenario_repair),
         cmocka_unit_test_setup_teardown(no_crash_harms_what_the_scrubber_saves, scenario_damage,

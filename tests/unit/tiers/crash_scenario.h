@@ -20,6 +20,7 @@
 #include "base/uring.h"
 #include "mover/compact.h"
 #include "mover/private.h"
+#include "warm/sweep.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -33,13 +34,14 @@
 #define SCENARIO_STEPS_MAX 500
 
 enum scenario_kind {
-    SCENARIO_OPENING,    /* A new state */
-    SCENARIO_FLUSH,      /* Puts, overwrites and deletes of keys in all tiers */
-    SCENARIO_DEMOTION,   /* New values beyond the warm tier's budget */
-    SCENARIO_PROMOTION,  /* Cold values that are read often */
-    SCENARIO_COMPACTION, /* Overwrites until segments are mostly dead */
-    SCENARIO_SCRUB,      /* A damaged record is found, and the rest of its segment saved */
-    SCENARIO_PREPARE     /* How the prepared state is made */
+    SCENARIO_OPENING,     /* A new state */
+    SCENARIO_FLUSH,       /* Puts, overwrites and deletes of keys in all tiers */
+    SCENARIO_DEMOTION,    /* New values beyond the warm tier's budget */
+    SCENARIO_PROMOTION,   /* Cold values that are read often */
+    SCENARIO_COMPACTION,  /* Overwrites until segments are mostly dead */
+    SCENARIO_SCRUB,       /* A damaged record is found, and the rest of its segment saved */
+    SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
+    SCENARIO_PREPARE      /* How the prepared state is made */
 };
 
 struct scenario {
@@ -251,6 +253,19 @@ static inline void scenario_files_check(struct scenario *scenario)
     }
 }
 
+/* The sums of the engine are those of the values. */
+static inline void scenario_sums_check(struct scenario *scenario)
+{
+    struct tiers_stats stats = fixture_stats(scenario->f);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < SCENARIO_KEYS; i++) {
+        bytes += scenario->model->keys[i].exists ? scenario->model->keys[i].value_len : 0;
+    }
+    if (stats.warm_value_bytes + stats.cold_value_bytes != bytes) {
+        scenario_defect(scenario, "the sums of the values are not %llu", (unsigned long long)bytes);
+    }
+}
+
 /* ---- Running ---- */
 
 static inline void scenario_on_durable(void *context, uint64_t index)
@@ -327,12 +342,27 @@ static inline void scenario_promote(struct scenario *scenario)
     }
 }
 
+/* Stands in for the training, which would need far more values and time. */
+static inline void scenario_dictionary_add(struct scenario *scenario)
+{
+    struct tiers *tiers = scenario->f->tiers;
+    struct cold_dictionary *dictionary = NULL;
+    unsigned char bytes[2048];
+    model_text_fill(1, bytes, sizeof(bytes));
+    if (cold_dictionary_new(bytes, sizeof(bytes), &dictionary) != 0 ||
+        warm_dictionary_add(tiers->warm, dictionary) != 0) {
+        scenario_defect(scenario, "no memory for a dictionary");
+    }
+    cold_dictionary_use(tiers->cold, dictionary);
+    cold_dictionary_release(dictionary);
+}
+
 /* From the position that the engine has to the scenario's end. False: it was cut short. */
 static inline bool scenario_run(struct scenario *scenario, enum scenario_kind kind)
 {
     struct fixture *f = scenario->f;
     bool steps = kind == SCENARIO_DEMOTION || kind == SCENARIO_COMPACTION ||
-                 kind == SCENARIO_SCRUB || kind == SCENARIO_PREPARE;
+                 kind == SCENARIO_SCRUB || kind == SCENARIO_COMPRESSION || kind == SCENARIO_PREPARE;
     if (kind == SCENARIO_PROMOTION) {
         scenario_promote(scenario);
     }
@@ -346,6 +376,9 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         int error = tiers_flush(f->tiers);
         if (!scenario_went_well(scenario, error, "flush") && error == TIERS_STOPPED) {
             return true;
+        }
+        if (kind == SCENARIO_COMPRESSION && scenario->model->index == SCENARIO_BASE + 4) {
+            scenario_dictionary_add(scenario);
         }
         if (steps) {
             scenario_work(scenario);
@@ -362,6 +395,9 @@ static inline void scenario_model_set(struct scenario *scenario, enum scenario_k
     if (scenario->model != NULL) {
         model_free(scenario->model);
     }
+    struct model *base = scenario_model_at(kind, SCENARIO_BASE);
+    model_text_revision = kind == SCENARIO_COMPRESSION ? base->revision : UINT64_MAX;
+    model_free(base);
     scenario->model = scenario_model_at(kind, index);
 }
 
@@ -406,6 +442,7 @@ static inline void scenario_survivor(struct scenario *scenario, enum scenario_ki
         scenario_work(scenario);
         scenario_check(scenario);
         scenario_files_check(scenario);
+        scenario_sums_check(scenario);
         if (tiers_close(f->tiers) != 0) {
             scenario_defect(scenario, "it does not close");
         }

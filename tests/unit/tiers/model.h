@@ -54,10 +54,32 @@ static inline size_t model_key_text(size_t number, char ret_key[32])
     return (size_t)snprintf(ret_key, 32, "key/%07zu", number);
 }
 
+/* Later revisions have text as their values, earlier ones random bytes. */
+static uint64_t model_text_revision = UINT64_MAX;
+
+/* Lines of a name and a number. Few names repeat within a short value, but all values share them. */
+static inline void model_text_fill(uint64_t state, unsigned char *value, size_t value_len)
+{
+    for (size_t at = 0; at < value_len;) {
+        char line[64];
+        uint64_t random = random_mix(&state);
+        size_t n = (size_t)snprintf(line, sizeof(line), "\"settings/%llx\": %u,\n",
+                                    (unsigned long long)random_hash(random % 100),
+                                    (unsigned)(random >> 54));
+        n = n < value_len - at ? n : value_len - at;
+        memcpy(value + at, line, n);
+        at += n;
+    }
+}
+
 static inline void model_value_fill(size_t number, uint64_t revision, unsigned char *value,
                                     size_t value_len)
 {
-    random_mix_fill(number * 1000003 + revision, value, value_len);
+    if (revision > model_text_revision) {
+        model_text_fill(number * 1000003 + revision, value, value_len);
+    } else {
+        random_mix_fill(number * 1000003 + revision, value, value_len);
+    }
 }
 
 /* Some keys have claims, which also follow from number and revision. */

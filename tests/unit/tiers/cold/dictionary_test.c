@@ -115,7 +115,7 @@ static void alike_sample(struct fixture *f, struct sample *sample)
     memcpy(sample->value, value, value_len);
 }
 
-/* Appends until a dictionary is due, trains it, and begins a new segment. */
+/* Appends until a dictionary is due, and trains it. That ends a segment without one. */
 static void dictionary_get(struct fixture *f)
 {
     for (size_t i = 0; i < N_VALUES && !cold_dictionary_due(f->cold); i++) {
@@ -132,7 +132,6 @@ static void dictionary_get(struct fixture *f)
     assert_true(cold_dictionary_due(f->cold));
     assert_int_equal(cold_dictionary_train(f->cold, &saved_percent), 0);
     assert_true(saved_percent >= 40);
-    cold_abandon(f->cold); /* Seals the segment without a dictionary */
 }
 
 /* Values that are alike, in one segment. */

@@ -294,7 +294,6 @@ static void assert_header_protected(const struct warm_item *item)
     MDB_val data = warm_val(bytes, n);
     assert_true(n <= sizeof(bytes));
     warm_item_encode(item, &key, bytes);
-    assert_true(warm_item_may_be_cold(&data));
     assert_int_equal(warm_item_decode(&key, &data, &decoded), 0);
     assert_true(decoded.cold);
     assert_int_equal(decoded.value_len, 70000);
@@ -376,9 +375,9 @@ static void format_1_item_write(MDB_txn *txn)
     row_put(txn, "user", "apple", item, sizeof(item));
 }
 
-static void format_4_write(MDB_txn *txn)
+static void format_5_write(MDB_txn *txn)
 {
-    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 4};
+    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 5};
     row_put(txn, "meta", "format", format, sizeof(format));
 }
 
@@ -387,14 +386,19 @@ static void an_older_format_is_refused(void **state)
     assert_format_refused(*state, format_1_write);
 }
 
+/* No release has written it, and its first byte stands for a compressed item. */
 static void an_item_of_an_older_format_is_refused(void **state)
 {
-    assert_format_refused(*state, format_1_item_write);
+    struct fixture *f = *state;
+    environment_change(f, format_1_item_write);
+    assert_int_equal(warm_open(f->folder, MAP_BYTES, 0, &f->warm, f->text, sizeof(f->text)),
+                     TIERS_CORRUPT);
+    assert_non_null(strstr(f->text, "data.mdb"));
 }
 
 static void a_later_format_is_refused(void **state)
 {
-    assert_format_refused(*state, format_4_write);
+    assert_format_refused(*state, format_5_write);
 }
 
 static void row_delete(MDB_txn *txn, const char *database, const char *key)

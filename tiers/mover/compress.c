@@ -1,0 +1,59 @@
+/* See mover/compress.h.
+ *
+ * The cold tier takes over each dictionary of the warm tier. So its first segment has one, and demotion
+ * can copy frames. It also trains its own, since it compresses shorter values.
+ *
+ * Failures: without space or memory the sweep rests. Any other failure stops the engine.
+ */
+#include "mover/private.h"
+#include "warm/sweep.h"
+
+#define RETRY_MS 10000
+
+void mover_compress_open(struct mover *mover)
+{
+    struct cold_dictionary *newest = warm_dictionary_newest(mover->tiers->warm);
+    if (newest != NULL && !cold_has_dictionary(mover->tiers->cold)) {
+        cold_dictionary_use(mover->tiers->cold, newest);
+    }
+}
+
+bool mover_dictionary_train(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    unsigned saved_percent = 0;
+    bool for_warm = warm_dictionary_due(tiers->warm);
+    if (!for_warm && !cold_dictionary_due(tiers->cold)) {
+        return false;
+    }
+    int error = for_warm ? warm_dictionary_train(tiers->warm, &saved_percent)
+                         : cold_dictionary_train(tiers->cold, &saved_percent);
+    if (error) {
+        return true;
+    }
+    if (for_warm) {
+        cold_dictionary_use(tiers->cold, warm_dictionary_newest(tiers->warm));
+    }
+    engine_count(&tiers->counters.cold_dictionaries, 1);
+    engine_event(tiers, TIERS_EVENT_INFO, "dictionary_trained",
+                 "a new dictionary saves %u percent of small values in %snew cold segments",
+                 saved_percent, for_warm ? "the warm tier and in " : "");
+    return true;
+}
+
+bool mover_sweep_step(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    /* Beside a checkpoint LMDB cannot use pages again, so that the file would grow. */
+    if (!warm_sweep_due(tiers->warm) || atomic_load(&tiers->exports) > 0 ||
+        engine_now_ms(tiers) < mover->compression.retry_ms || mover_flush_due(mover)) {
+        return false;
+    }
+    int error = warm_sweep_step(tiers->warm);
+    if (error == TIERS_NO_SPACE || error == TIERS_NO_MEMORY) {
+        mover->compression.retry_ms = engine_now_ms(tiers) + RETRY_MS;
+    } else if (error) {
+        engine_fail(tiers, error, "warm values could not be compressed");
+    }
+    return error == 0;
+}

@@ -1,0 +1,174 @@
+/* See warm/codec.h. A frame is what a cold record would store, so that demotion can copy it.
+ *
+ * zstd gets too little room for a frame that would not pay. Decoding trusts no byte of a frame; the
+ * caller checks the value against its digest.
+ */
+#include "warm/codec.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <zstd.h>
+
+#define SAVED_SHARE     8
+#define BUFFER_KEPT_MAX (64u << 10)
+
+/* This many random bytes have 57 different values on average, Base64 has 41, JSON about 30. */
+#define PROBED_BYTES        64
+#define PROBED_DISTINCT_MIN 50
+
+/* A dictionary cannot gain much on a shorter frame. */
+#define SAMPLED_FRAME_MIN  64
+#define WAIT_BYTES         ((uint64_t)8 << 20)
+#define WAIT_DOUBLINGS_MAX 11
+
+static bool buffer_reserve(struct warm_buffer *buffer, size_t size)
+{
+    if (buffer->size < size || (buffer->size > BUFFER_KEPT_MAX && size <= BUFFER_KEPT_MAX)) {
+        free(buffer->bytes);
+        buffer->bytes = malloc(size);
+        buffer->size = buffer->bytes != NULL ? size : 0;
+    }
+    return buffer->bytes != NULL;
+}
+
+void warm_buffer_trim(struct warm_buffer *buffer)
+{
+    if (buffer->size > BUFFER_KEPT_MAX) {
+        free(buffer->bytes);
+        *buffer = (struct warm_buffer){0};
+    }
+}
+
+/* ---- Encoding ---- */
+
+void warm_encoder_free(struct warm_encoder *encoder)
+{
+    ZSTD_freeCCtx(encoder->context);
+    cold_samples_free(encoder->samples);
+    free(encoder->frame.bytes);
+}
+
+/* Recognizes encrypted and compressed data by a few bytes from all over the value. That costs a
+ * fiftieth of a try. It needs no memory of other values, so that a mix of both kinds works. */
+static bool looks_random(const unsigned char *value, size_t value_len)
+{
+    bool seen[256] = {false};
+    unsigned distinct = 0;
+    size_t step = (value_len / PROBED_BYTES - 1) | 1; /* Odd: binary fields have even sizes */
+    for (size_t i = 0; i < PROBED_BYTES; i++) {
+        distinct += !seen[value[i * step]];
+        seen[value[i * step]] = true;
+    }
+    return distinct >= PROBED_DISTINCT_MIN;
+}
+
+static void sample_add(struct warm_encoder *encoder, unsigned n_dictionaries, const void *value,
+                       size_t value_len)
+{
+    unsigned trainings = n_dictionaries + encoder->trainings_in_vain;
+    uint64_t wait_bytes = WAIT_BYTES
+                          << (trainings < WAIT_DOUBLINGS_MAX ? trainings : WAIT_DOUBLINGS_MAX);
+    encoder->passed_bytes += value_len;
+    if (n_dictionaries == WARM_DICTIONARIES_MAX ||
+        (trainings > 0 && encoder->passed_bytes < wait_bytes)) {
+        return;
+    }
+    if (encoder->samples == NULL && (encoder->samples = cold_samples_new()) == NULL) {
+        return;
+    }
+    if (trainings == 0) {
+        cold_samples_take(encoder->samples, value, value_len);
+    } else {
+        cold_samples_add(encoder->samples, value, value_len);
+    }
+}
+
+bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *set,
+                 const void *value, struct warm_item *item)
+{
+    size_t value_len = item->value_len;
+    if (value_len < WARM_COMPRESSED_VALUE_MIN || looks_random(value, value_len)) {
+        return false;
+    }
+    size_t room = warm_stored_len(item) - warm_stored_len(item) / SAVED_SHARE - 1;
+    if ((encoder->context == NULL && (encoder->context = ZSTD_createCCtx()) == NULL) ||
+        !buffer_reserve(&encoder->frame, value_len)) {
+        return false;
+    }
+    bool is_small = value_len <= COLD_DICTIONARY_VALUE_MAX;
+    unsigned dictionary = is_small ? set->n : 0;
+    unsigned char *frame = encoder->frame.bytes;
+    size_t n = dictionary != 0 ? ZSTD_compress_usingCDict(encoder->context, frame, room, value,
+                                                          value_len, set->compressor)
+                               : ZSTD_compressCCtx(encoder->context, frame, room, value, value_len,
+                                                   WARM_COMPRESSION_LEVEL);
+    if (is_small && (ZSTD_isError(n) ? room : n) >= SAMPLED_FRAME_MIN) {
+        sample_add(encoder, dictionary, value, value_len);
+    }
+    if (ZSTD_isError(n)) {
+        return false;
+    }
+    item->value = NULL;
+    item->frame = frame;
+    item->frame_len = (uint32_t)n;
+    item->dictionary = (uint8_t)dictionary;
+    return true;
+}
+
+bool warm_encoder_ready(const struct warm_encoder *encoder)
+{
+    return encoder->samples != NULL && cold_samples_ready(encoder->samples);
+}
+
+int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionaries *set,
+                       struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent)
+{
+    int error =
+        cold_samples_train(encoder->samples, set->newest, ret_dictionary, ret_saved_percent);
+    cold_samples_free(encoder->samples);
+    encoder->samples = NULL;
+    encoder->passed_bytes = 0;
+    encoder->trainings_in_vain += error != 0;
+    return error;
+}
+
+/* ---- Decoding ---- */
+
+void warm_decoder_free(struct warm_decoder *decoder)
+{
+    ZSTD_freeDCtx(decoder->context);
+    free(decoder->value.bytes);
+}
+
+int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries *set,
+                   const struct warm_item *item, void *ret_bytes)
+{
+    assert(!item->cold && item->frame != NULL);
+    if (item->dictionary > set->n) {
+        return TIERS_CORRUPT;
+    }
+    if (decoder->context == NULL && (decoder->context = ZSTD_createDCtx()) == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    size_t n = ZSTD_decompress_usingDDict(
+        decoder->context, ret_bytes, item->value_len, item->frame, item->frame_len,
+        item->dictionary != 0 ? set->decompressors[item->dictionary - 1] : NULL);
+    return n == item->value_len ? 0 : TIERS_CORRUPT;
+}
+
+int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *set,
+                const struct warm_item *item, const void **ret_value)
+{
+    if (item->frame == NULL) {
+        *ret_value = item->value;
+        return 0;
+    }
+    int error = buffer_reserve(&decoder->value, item->value_len)
+                    ? warm_decode_to(decoder, set, item, decoder->value.bytes)
+                    : TIERS_NO_MEMORY;
+    if (error == 0) {
+        *ret_value = decoder->value.bytes;
+    }
+    return error;
+}

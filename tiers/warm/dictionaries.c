@@ -1,0 +1,102 @@
+/* See warm/dictionaries.h. Fails only for lack of memory, or if the row is damaged. */
+#include "warm/dictionaries.h"
+
+#include "base/little_endian.h"
+#include "warm/codec.h"
+#include "warm/row.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+#include <zstd.h>
+
+#define SIZE_BYTES  4
+#define CHECK_BYTES 8
+
+void warm_dictionaries_free(struct warm_dictionaries *set)
+{
+    for (unsigned i = 0; i < set->n; i++) {
+        ZSTD_freeDDict(set->decompressors[i]);
+    }
+    ZSTD_freeCDict(set->compressor);
+    cold_dictionary_release(set->newest);
+    free(set->entries);
+}
+
+int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary *dictionary)
+{
+    assert(set->n < WARM_DICTIONARIES_MAX);
+    size_t n_bytes = dictionary->n_bytes;
+    unsigned char *entries = realloc(set->entries, set->entries_bytes + SIZE_BYTES + n_bytes);
+    if (entries == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    set->entries = entries;
+    ZSTD_CDict *compressor = ZSTD_createCDict(dictionary->bytes, n_bytes, WARM_COMPRESSION_LEVEL);
+    ZSTD_DDict *decompressor = ZSTD_createDDict(dictionary->bytes, n_bytes);
+    if (compressor == NULL || decompressor == NULL) {
+        ZSTD_freeCDict(compressor);
+        ZSTD_freeDDict(decompressor);
+        return TIERS_NO_MEMORY;
+    }
+    little_endian_put(entries + set->entries_bytes, n_bytes, SIZE_BYTES);
+    memcpy(entries + set->entries_bytes + SIZE_BYTES, dictionary->bytes, n_bytes);
+    set->entries_bytes += SIZE_BYTES + n_bytes;
+    cold_dictionary_retain(dictionary);
+    ZSTD_freeCDict(set->compressor);
+    cold_dictionary_release(set->newest);
+    set->newest = dictionary;
+    set->compressor = compressor;
+    set->decompressors[set->n] = decompressor;
+    set->ids[set->n] = dictionary->id;
+    set->n++;
+    return 0;
+}
+
+bool warm_dictionaries_intact(const MDB_val *row)
+{
+    const unsigned char *in = row->mv_data;
+    return row->mv_size >= CHECK_BYTES &&
+           little_endian_get(in + row->mv_size - CHECK_BYTES, CHECK_BYTES) ==
+               XXH3_64bits(in, row->mv_size - CHECK_BYTES);
+}
+
+int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row)
+{
+    if (!warm_dictionaries_intact(row)) {
+        return TIERS_CORRUPT;
+    }
+    const unsigned char *in = row->mv_data;
+    int error = 0;
+    for (size_t left = row->mv_size - CHECK_BYTES; left > 0 && error == 0;) {
+        size_t n_bytes = left > SIZE_BYTES ? little_endian_get(in, SIZE_BYTES) : 0;
+        if (n_bytes == 0 || n_bytes > COLD_DICTIONARY_BYTES_MAX || n_bytes > left - SIZE_BYTES ||
+            set->n == WARM_DICTIONARIES_MAX) {
+            return TIERS_CORRUPT;
+        }
+        struct cold_dictionary *dictionary = NULL;
+        error = cold_dictionary_new(in + SIZE_BYTES, n_bytes, &dictionary);
+        error = error == 0 ? warm_dictionaries_add(set, dictionary) : error;
+        cold_dictionary_release(dictionary);
+        in += SIZE_BYTES + n_bytes;
+        left -= SIZE_BYTES + n_bytes;
+    }
+    return error;
+}
+
+int warm_dictionaries_put(const struct warm_dictionaries *set, MDB_txn *txn, MDB_dbi meta)
+{
+    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
+    MDB_val row = {.mv_size = set->entries_bytes + CHECK_BYTES};
+    int rc = mdb_put(txn, meta, &key, &row, MDB_RESERVE);
+    if (rc == 0) {
+        unsigned char *out = row.mv_data;
+        if (set->entries_bytes > 0) {
+            memcpy(out, set->entries, set->entries_bytes);
+        }
+        little_endian_put(out + set->entries_bytes, XXH3_64bits(out, set->entries_bytes),
+                          CHECK_BYTES);
+    }
+    return rc;
+}
