@@ -218,9 +218,14 @@ static void scans_follow(struct preload *preload)
         const void *from = store_keys_next(scans, &at, &from_len);
         const void *to = store_keys_next(scans, &at, &to_len);
         preload->scan_keys_max -= SCAN_KEYS;
-        (void)tiers_scan_keys(
-            preload->store->tiers, (enum tiers_space) * space, from, from_len, to, to_len,
-            *space == TIERS_SPACE_USER ? user_row_follow : system_row_follow, preload);
+        struct tiers *tiers = preload->store->tiers;
+        if (*space == TIERS_SPACE_USER) {
+            (void)tiers_scan_keys(tiers, TIERS_SPACE_USER, from, from_len, to, to_len,
+                                  user_row_follow, preload);
+        } else {
+            (void)tiers_scan(tiers, TIERS_SPACE_SYSTEM, from, from_len, to, to_len,
+                             system_row_follow, preload);
+        }
     }
     store_keys_free(&preload->scans);
 }
