@@ -14,6 +14,7 @@
 #include "engine.h"
 
 #include "base/clock.h"
+#include "fetcher/fetcher.h"
 #include "mover/mover.h"
 #include "profiler/profiler.h"
 
@@ -469,6 +470,7 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
     };
     engine_counters_sum(tiers, ret_stats);
     profiler_stats(tiers->profiler, ret_stats);
+    fetcher_stats(tiers->fetcher, ret_stats);
 }
 
 uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)

@@ -28,6 +28,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+struct fetcher;
+struct hints;
+struct keep_warm;
 struct mover;
 struct profiler;
 struct reader_pool;
@@ -96,6 +99,9 @@ struct tiers {
     struct cold *cold;
     struct heat *heat;
     struct mover *mover;
+    struct fetcher *fetcher;
+    struct hints *hints;
+    struct keep_warm *keep_warm;
     struct sampler *sampler;
     struct profiler *profiler;
     struct reader_pool *reader_pool;
@@ -210,6 +216,8 @@ bool engine_ready(struct tiers *tiers);
 
 /* In reader.c. Opens a reader that counts no accesses and moves no values. */
 int reader_open_quiet(struct tiers *tiers, struct tiers_reader **ret_reader);
+/* In reader.c. Opens a reader whose reads move values, but count as no hits and give no hints. */
+int reader_open_unlisted(struct tiers *tiers, struct tiers_reader **ret_reader);
 
 /* Adds up the counters of all readers, open and closed, and of the mover. Any thread. */
 void engine_counters_sum(struct tiers *tiers, struct tiers_stats *stats);

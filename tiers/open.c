@@ -2,7 +2,7 @@
  *
  * Opening checks the options, fills in defaults and makes the directories. Then it opens the warm
  * tier, which knows the position and the cold segments; after that the cold tier, the memory, and
- * last the mover and the profiler.
+ * last the mover, the profiler and the fetcher.
  *
  * Failures: closes everything opened so far, and names the cause in one sentence. Runs on the
  * caller's thread, while no other thread uses the engine. */
@@ -11,6 +11,9 @@
 #include "base/error_text.h"
 #include "base/file.h"
 #include "base/heat_file.h"
+#include "fetcher/fetcher.h"
+#include "fetcher/hints.h"
+#include "fetcher/keep_warm.h"
 #include "mover/mover.h"
 #include "profiler/profiler.h"
 #include "reader/pool.h"
@@ -85,6 +88,17 @@ static const struct policy_type *policy_first(const struct tiers_options *option
                                                                           : options->policy);
 }
 
+static bool keep_warm_is_valid(const struct tiers_options *options)
+{
+    for (size_t i = 0; i < options->n_keep_warm; i++) {
+        if (options->keep_warm == NULL || options->keep_warm[i].len < 1 ||
+            options->keep_warm[i].len > TIERS_KEY_BYTES_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static int options_complete(struct tiers_options *options, char *error_text, size_t error_text_size)
 {
     const char *problem = NULL;
@@ -107,6 +121,8 @@ static int options_complete(struct tiers_options *options, char *error_text, siz
         problem = "the policy auto does not work with curve_off";
     } else if (policy_first(options) == NULL) {
         problem = "no eviction policy has the given name";
+    } else if (!keep_warm_is_valid(options)) {
+        problem = "each prefix of keep_warm must have 1 to 511 bytes";
     }
     if (problem != NULL) {
         error_text_print(error_text, error_text_size, "%s", problem);
@@ -270,10 +286,18 @@ static int memory_open(struct tiers *tiers, char *error_text, size_t error_text_
 
 static void engine_free(struct tiers *tiers)
 {
+    if (tiers->fetcher != NULL) {
+        fetcher_stop(tiers->fetcher);
+    }
     assert(tiers->readers == NULL);
     if (tiers->mover != NULL) {
         mover_close(tiers->mover);
     }
+    if (tiers->fetcher != NULL) {
+        fetcher_close(tiers->fetcher);
+    }
+    keep_warm_free(tiers->keep_warm);
+    hints_free(tiers->hints);
     if (tiers->profiler != NULL) {
         profiler_close(tiers->profiler);
     }
@@ -338,6 +362,16 @@ static void map_report(const struct tiers *tiers)
     }
 }
 
+static int fetching_open(struct tiers *tiers)
+{
+    const struct tiers_options *options = &tiers->options;
+    tiers->hints = hints_new();
+    tiers->keep_warm = keep_warm_new(options->keep_warm, options->n_keep_warm);
+    return tiers->hints == NULL || tiers->keep_warm == NULL
+               ? TIERS_NO_MEMORY
+               : fetcher_open(tiers, options->warm_dir, &tiers->fetcher);
+}
+
 static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_size)
 {
     struct tiers_options *options = &tiers->options;
@@ -368,9 +402,9 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     if (error == 0) {
         error = memory_open(tiers, error_text, error_text_size);
     }
-    if (error == 0 && heat_file_take(options->warm_dir, tiers->heat)) {
+    if (error == 0 && heat_file_load(options->warm_dir, tiers->heat)) {
         engine_event(tiers, TIERS_EVENT_INFO, "heat_taken",
-                     "the received state contained the heat of its keys");
+                     "the state came with the heat of its keys");
     }
     if (error == 0) {
         error = warm_read_open(tiers->warm, &tiers->apply_read);
@@ -387,7 +421,7 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     if (error == 0) {
         error = observation_open(tiers, error_text, error_text_size);
     }
-    return error;
+    return error == 0 ? fetching_open(tiers) : error;
 }
 
 int engine_open(const struct tiers_options *options, bool mover_thread, struct tiers **ret_tiers,
@@ -409,6 +443,7 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         tiers->options.warm_dir = NULL;
         tiers->options.cold_dir = NULL;
         tiers->options.policy = NULL;
+        tiers->options.keep_warm = NULL;
         warm_position(tiers->warm, &tiers->durable);
         tiers->applied = tiers->durable;
         atomic_store(&tiers->revision, tiers->applied.revision);
@@ -416,6 +451,9 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         error = mover_thread ? mover_start(tiers->mover) : 0;
         if (error == 0 && mover_thread) {
             error = profiler_start(tiers->profiler);
+        }
+        if (error == 0 && mover_thread) {
+            error = fetcher_start(tiers->fetcher);
         }
     }
     if (error) {

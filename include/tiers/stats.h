@@ -75,6 +75,14 @@ extern "C" {
     X(scrub_damages, counter, "Cold segments in which the scrubber found damage")                  \
     X(warm_scrubs, counter, "Times that the scrubber found the whole LMDB file intact")            \
     X(warm_scrubbed_bytes, counter, "Bytes of the LMDB file read by the scrubber")                 \
+    X(hints_sent, counter, "Hints of keys in use that were sent to other nodes")                   \
+    X(hints_received, counter, "Hints of keys in use that came from another node")                 \
+    X(hints_dropped, counter, "Hints that found no room, were invalid, or could not be followed")  \
+    X(fetched_keys, counter, "Cold values read in the background, for hints or for keep-warm")     \
+    X(keep_warm_keys, gauge, "Keys under the prefixes of keep-warm")                               \
+    X(keep_warm_bytes, gauge, "Bytes that keys under keep-warm take in the warm tier")             \
+    X(keep_warm_cold_keys, gauge, "Keys under keep-warm whose value is still cold")                \
+    X(keep_warm_over_budget, gauge, "1 if the keys under keep-warm alone exceed warm-bytes")       \
     X(policy_switches, counter, "Switches of the hot tier's eviction policy")                      \
     X(samples, counter, "Sampled accesses that were replayed to predict hit rates")                \
     X(samples_dropped, counter, "Sampled accesses that were lost because they came too fast")      \

@@ -174,6 +174,11 @@ const struct tiers_record *tiers_record_make(const void *key, size_t key_len, co
 
 enum tiers_event_level { TIERS_EVENT_INFO, TIERS_EVENT_WARNING, TIERS_EVENT_ERROR };
 
+struct tiers_key {
+    const void *bytes;
+    size_t len;
+};
+
 struct tiers_options {
     /* Both are created if absent. The strings may be freed after tiers_open */
     const char *warm_dir;
@@ -243,6 +248,12 @@ struct tiers_options {
     /* The warm tier compresses no value before tiers_compression_begin. Until then, releases 0.1 and
      * 0.2 can read its file and its checkpoints. No effect on a state whose compression has begun. */
     bool compression_deferred;
+
+    /* Prefixes of user keys whose values never go to the cold tier, even if the warm tier then exceeds
+     * warm_bytes. Such values that are cold return in the background. Each prefix has 1 to
+     * TIERS_KEY_BYTES_MAX bytes. They may be freed after tiers_open. */
+    const struct tiers_key *keep_warm;
+    size_t n_keep_warm;
 };
 
 struct tiers;
@@ -332,11 +343,6 @@ bool tiers_no_space(const struct tiers *tiers);
 /* --------------------------------------------------------------------------------------- hints */
 
 #define TIERS_PREFETCH_MAX 16
-
-struct tiers_key {
-    const void *bytes;
-    size_t len;
-};
 
 /* Announces keys that are about to be put, deleted or read. The processor then fetches their
  * entries of the hot tier from memory at the same time, not one after the other. Has no other

@@ -1,4 +1,5 @@
-/* See heat_file.h. The file is deleted even if it is damaged: the next start has no use for it. */
+/* See heat_file.h. A new file gets its name when it is complete, so a crash of the process leaves a whole
+ * one. Nothing is synced: after a power cut the checksum tells whether the file is of use. */
 #include "base/heat_file.h"
 
 #include "base/file.h"
@@ -13,6 +14,7 @@
 
 #define PIECE_WORDS 4096
 #define PATH_BYTES  4096
+#define NEW_SUFFIX  ".new"
 
 static bool header_fits(int fd, const struct heat *heat, XXH3_state_t *hash)
 {
@@ -64,7 +66,7 @@ static bool heat_file_intact(int fd, struct heat *heat)
     return ok;
 }
 
-bool heat_file_take(const char *directory, struct heat *heat)
+bool heat_file_load(const char *directory, struct heat *heat)
 {
     char path[PATH_BYTES];
     if (snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, directory) >= (int)sizeof(path)) {
@@ -76,6 +78,64 @@ bool heat_file_take(const char *directory, struct heat *heat)
     }
     bool taken = heat_file_intact(fd, heat) && words_read(fd, heat, NULL, true);
     close(fd);
-    (void)file_unlink(AT_FDCWD, path);
     return taken;
+}
+
+/* Zeros become holes: the sketch of a small store is mostly empty. */
+static bool words_write(int fd, const struct heat *heat, XXH3_state_t *hash)
+{
+    unsigned char bytes[PIECE_WORDS * 8];
+    uint64_t words[PIECE_WORDS];
+    size_t total = heat_words(heat);
+    for (size_t first = 0; first < total; first += PIECE_WORDS) {
+        size_t n = total - first < PIECE_WORDS ? total - first : PIECE_WORDS;
+        uint64_t any = 0;
+        heat_save(heat, first, words, n);
+        for (size_t i = 0; i < n; i++) {
+            little_endian_put(bytes + i * 8, words[i], 8);
+            any |= words[i];
+        }
+        uint64_t offset = HEAT_FILE_HEADER_BYTES + (uint64_t)first * 8;
+        if (XXH3_64bits_update(hash, bytes, n * 8) != XXH_OK ||
+            (any != 0 && file_write(fd, bytes, n * 8, offset) != 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool heat_file_write(int fd, const struct heat *heat)
+{
+    unsigned char header[HEAT_FILE_HEADER_BYTES] = HEAT_FILE_MAGIC;
+    unsigned char sum[8];
+    little_endian_put(header + 8, heat_words(heat), 8);
+    XXH3_state_t *hash = XXH3_createState();
+    bool ok = hash != NULL && XXH3_64bits_reset(hash) == XXH_OK &&
+              XXH3_64bits_update(hash, header, sizeof(header)) == XXH_OK &&
+              file_write(fd, header, sizeof(header), 0) == 0 && words_write(fd, heat, hash);
+    if (ok) {
+        little_endian_put(sum, XXH3_64bits_digest(hash), 8);
+        ok = file_write(fd, sum, sizeof(sum), sizeof(header) + (uint64_t)heat_words(heat) * 8) == 0;
+    }
+    XXH3_freeState(hash);
+    return ok;
+}
+
+bool heat_file_save(const char *directory, const struct heat *heat)
+{
+    char path[PATH_BYTES], new_path[PATH_BYTES + sizeof(NEW_SUFFIX)];
+    if (snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, directory) >= (int)sizeof(path)) {
+        return false;
+    }
+    snprintf(new_path, sizeof(new_path), "%s" NEW_SUFFIX, path);
+    int fd = file_open(AT_FDCWD, new_path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (fd < 0) {
+        return false;
+    }
+    bool saved = heat_file_write(fd, heat);
+    saved = close(fd) == 0 && saved && file_rename(new_path, path) == 0;
+    if (!saved) {
+        (void)file_unlink(AT_FDCWD, new_path);
+    }
+    return saved;
 }

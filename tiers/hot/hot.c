@@ -338,6 +338,7 @@ static void shard_replace(struct hot_shard *shard, struct hot_entry *entry, stru
                           struct hot_entry **gone)
 {
     by->was_clean = entry->was_clean || entry->state == HOT_CLEAN;
+    by->was_read = entry->was_read;
     if (entry->state == HOT_CLEAN) {
         policy_leave(shard, entry, false);
     }
@@ -413,6 +414,7 @@ bool hot_admit(struct hot *hot, uint64_t hash, const struct tiers_record *record
     struct hot_entry *gone = NULL;
     if (admitted) {
         struct hot_entry *entry = entry_begin(hash, record);
+        entry->was_read = true;
         shard_insert(shard, entry);
         shard_make_clean(shard, entry, &gone);
     }

@@ -110,9 +110,13 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
     bool all_tried = demotion->round_can_leave == 0 || controller_exhausted(&batch->decision);
     if (demotion->round_keys == 0 && all_tried && !demotion->sparse) {
         demotion->exhausted_bytes = usage.used_bytes;
-        engine_event(mover->tiers, TIERS_EVENT_WARNING, "warm_over_budget",
-                     "the index alone takes %llu bytes of warm_bytes; all values are cold",
-                     (unsigned long long)usage.used_bytes);
+        engine_event(
+            mover->tiers, TIERS_EVENT_WARNING, "warm_over_budget",
+            mover->tiers->options.n_keep_warm > 0
+                ? "the index and the values under keep_warm take %llu bytes of warm_bytes; "
+                  "all other values are cold"
+                : "the index alone takes %llu bytes of warm_bytes; all values are cold",
+            (unsigned long long)usage.used_bytes);
     }
     demotion->rounds_in_vain++;
     demotion->round_keys = 0;

@@ -6,6 +6,7 @@
 #include "mover/demote_batch.h"
 
 #include "base/prefetch.h"
+#include "fetcher/keep_warm.h"
 #include "mover/private.h"
 
 #include <assert.h>
@@ -80,7 +81,7 @@ static void candidates_rank(struct demote_batch *batch, size_t from, const uint6
     struct demote_hand *hand = &batch->mover->hand;
     for (size_t i = from; i < batch->n; i++) {
         struct demote_candidate *candidate = &batch->candidates[i];
-        if (!candidate->item.cold) {
+        if (!candidate->item.cold && !candidate->kept) {
             unsigned heat = heat_estimate(batch->mover->tiers->heat, hashes[i - from]);
             candidate->rank = controller_rank(heat, candidate->item.value_len);
             controller_histogram_add(&hand->histogram, candidate->rank, candidate->room);
@@ -116,6 +117,8 @@ static int candidates_take(struct demote_batch *batch)
             break;
         }
         candidate->chosen = false;
+        candidate->kept =
+            keep_warm_covers(batch->mover->tiers->keep_warm, candidate->key, candidate->key_len);
         if (!candidate->item.cold) {
             uint64_t hash = record_key_hash(TIERS_SPACE_USER, candidate->key, candidate->key_len);
             heat_prefetch(batch->mover->tiers->heat, hash);
@@ -198,7 +201,8 @@ static void remainder_add(struct demote_batch *batch, const struct demote_candid
         item.cold = true;
         item.location = candidate->location;
     }
-    batch->can_leave += !item.cold && controller_value_can_leave(warm_stored_len(&item));
+    batch->can_leave +=
+        !item.cold && !candidate->kept && controller_value_can_leave(warm_stored_len(&item));
     batch->leaf_bytes += warm_leaf_bytes(batch->mover->tiers->warm, candidate->key_len, &item);
 }
 
@@ -206,7 +210,8 @@ static bool candidate_is_cold(const struct demote_batch *batch,
                               const struct demote_candidate *candidate)
 {
     const struct controller_decision *decision = &batch->decision;
-    return !candidate->item.cold && candidate->rank <= decision->demote_heat_max &&
+    return !candidate->item.cold && !candidate->kept &&
+           candidate->rank <= decision->demote_heat_max &&
            warm_stored_len(&candidate->item) >= decision->demote_value_len_min;
 }
 

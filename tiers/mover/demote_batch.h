@@ -33,6 +33,7 @@ struct demote_candidate {
     struct warm_item item;
     uint64_t room; /* warm_item_bytes of an inline item */
     unsigned rank; /* See controller_rank */
+    bool kept;     /* It must stay warm, and has no rank */
     bool chosen;
     struct cold_location location;
 };

@@ -8,6 +8,7 @@
  */
 #include "mover/private.h"
 
+#include "fetcher/keep_warm.h"
 #include "profiler/profiler.h"
 
 #include <assert.h>
@@ -121,6 +122,7 @@ bool mover_step(struct mover *mover)
     cold_sweep(tiers->cold);
     mover_cold_leave(mover);
     policy_switch(mover);
+    keep_warm_tell(tiers);
     bool flushed = mover_flush_step(mover, true);
     if (atomic_load(&tiers->stopped) != 0) {
         return false;
@@ -151,7 +153,7 @@ bool mover_step(struct mover *mover)
         mover_promote_batch(mover);
         return true;
     }
-    if (mover_compact_step(mover) || mover_sweep_step(mover)) {
+    if (keep_warm_promote(mover) || mover_compact_step(mover) || mover_sweep_step(mover)) {
         return true;
     }
     return mover_scrub_step(mover) || (flushed && mover_flush_due(mover));

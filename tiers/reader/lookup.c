@@ -4,6 +4,7 @@
 #include "reader/private.h"
 
 #include "base/record_hash.h"
+#include "fetcher/hints.h"
 #include "hot/shard.h"
 #include "mover/controller.h"
 #include "mover/mover.h"
@@ -16,6 +17,14 @@ static void damage_report(struct tiers_reader *reader, const struct cold_locatio
 {
     engine_count(&reader->counters.checksum_errors, 1);
     mover_report_damage(reader->tiers->mover, location);
+}
+
+static void hint_note(struct tiers_reader *reader, enum hint_source source,
+                      const struct tiers_record *record)
+{
+    if (hints_wanted(reader->tiers->hints, source) && !reader->quiet && !reader->unlisted) {
+        hints_add(reader->tiers, source, record);
+    }
 }
 
 /* Counts the access. Returns the key's heat. */
@@ -147,6 +156,7 @@ void reader_warm_answered(struct tiers_reader *reader, const struct query *query
         reader->tier = TIERS_TIER_WARM;
         record_admit(reader, query, access_note(reader, query, &reader->counters.hits_warm),
                      record);
+        hint_note(reader, HINT_WARM, record);
     } else if (status == TIERS_CORRUPT) {
         damage_report(reader, &(struct cold_location){0});
     } else if (status == TIERS_NOT_FOUND && !reader->quiet) {
@@ -168,6 +178,7 @@ void reader_cold_answered(struct tiers_reader *reader, const struct query *query
                 atomic_load_explicit(&reader->tiers->promote_heat_min, memory_order_relaxed)) {
             mover_offer(reader->tiers->mover, record, location);
         }
+        hint_note(reader, HINT_PROMOTED, record);
     }
 }
 

@@ -48,6 +48,7 @@ struct tiers_reader {
     struct cold_reader *cold_reader;
     int event_fd;
     bool quiet;         /* Counts no accesses and moves no values: for tiers_each */
+    bool unlisted;      /* See reader_open_unlisted */
     uint64_t sample;    /* Pseudo-random number that selects the hits in hot that count as heat */
     unsigned sample_in; /* Hits until the next selected one; 1: the next hit */
     unsigned n_heat_hits;

@@ -34,7 +34,7 @@ static void reader_free(struct tiers_reader *reader)
     free(reader);
 }
 
-int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader)
+static int reader_open(struct tiers *tiers, bool unlisted, struct tiers_reader **ret_reader)
 {
     struct tiers_reader *reader = aligned_alloc(64, sizeof(*reader));
     if (reader == NULL) {
@@ -42,6 +42,7 @@ int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader)
     }
     memset(reader, 0, sizeof(*reader));
     reader->tiers = tiers;
+    reader->unlisted = unlisted;
     reader->sample_in = 1;
     reader->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     reader_inbox_open(&reader->inbox, reader->event_fd);
@@ -71,6 +72,16 @@ int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader)
     return 0;
 }
 
+int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader)
+{
+    return reader_open(tiers, false, ret_reader);
+}
+
+int reader_open_unlisted(struct tiers *tiers, struct tiers_reader **ret_reader)
+{
+    return reader_open(tiers, true, ret_reader);
+}
+
 void tiers_reader_close(struct tiers_reader *reader)
 {
     struct tiers *tiers = reader->tiers;
@@ -85,9 +96,13 @@ void tiers_reader_close(struct tiers_reader *reader)
     if (reader->next != NULL) {
         reader->next->previous = reader->previous;
     }
+    if (reader->unlisted) {
+        engine_count(&tiers->retired.checksum_errors, reader->counters.checksum_errors);
+    } else {
 #define X(name) engine_count(&tiers->retired.name, reader->counters.name);
-    ENGINE_COUNTERS(X)
+        ENGINE_COUNTERS(X)
 #undef X
+    }
     pthread_mutex_unlock(&tiers->registry_mutex);
     reader_free(reader);
 }
@@ -115,6 +130,10 @@ void engine_counters_sum(struct tiers *tiers, struct tiers_stats *stats)
     ENGINE_COUNTERS(X)
 #undef X
     for (struct tiers_reader *reader = tiers->readers; reader != NULL; reader = reader->next) {
+        if (reader->unlisted) {
+            stats->checksum_errors += atomic_load(&reader->counters.checksum_errors);
+            continue;
+        }
 #define X(name) stats->name += atomic_load_explicit(&reader->counters.name, memory_order_relaxed);
         ENGINE_COUNTERS(X)
 #undef X

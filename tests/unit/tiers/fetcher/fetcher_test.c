@@ -1,0 +1,141 @@
+/* The heat that the fetcher saves: what a later start finds of it. */
+#include "unit/tiers/fetcher/fetcher_fixture.h"
+
+#include "base/file.h"
+#include "base/heat_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define SAVE_MS 3000
+
+static int set_up(void **state)
+{
+    struct fixture *f = *state = store_new();
+    fixture_open(f, false);
+    model_put_range(f->tiers, f->model, 0, 10, VALUE_BYTES);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    file_faults_set(NULL);
+    return fixture_tear_down(state);
+}
+
+/* Reads the key until it has that heat. */
+static void heat_raise(struct fixture *f, size_t number, unsigned heat)
+{
+    for (unsigned i = 0; store_heat(f, number) < heat; i++) {
+        assert_true(i < 1000);
+        (void)store_read(f, number, number + 1);
+    }
+}
+
+/* The heat of the key for a start after a kill at this moment. */
+static unsigned heat_on_disk(struct fixture *f, size_t number)
+{
+    struct fixture *next = store_new();
+    char path[2][sizeof(f->warm_dir) + sizeof(HEAT_FILE_NAME) + 1];
+    snprintf(path[0], sizeof(path[0]), "%s/" HEAT_FILE_NAME, f->warm_dir);
+    snprintf(path[1], sizeof(path[1]), "%s/" HEAT_FILE_NAME, next->warm_dir);
+    assert_int_equal(mkdir(next->warm_dir, 0700), 0);
+    assert_true(link(path[0], path[1]) == 0 || errno == ENOENT);
+    fixture_open(next, false);
+    const unsigned heat = store_heat(next, number);
+    fixture_free(next);
+    return heat;
+}
+
+static unsigned operations, failing;
+
+/* The operation with the number `failing` fails. */
+static int operation_count(void *context, const struct file_op *op)
+{
+    return ++operations == failing ? ENOSPC : 0;
+}
+
+static void operations_watch(unsigned number)
+{
+    static const struct file_faults hook = {.before = operation_count};
+    operations = 0;
+    failing = number;
+    file_faults_set(&hook);
+}
+
+static void heat_outlives_a_stop_and_a_start_leaves_its_file(void **state)
+{
+    struct fixture *f = *state;
+    heat_raise(f, 3, 9);
+    fixture_reopen(f, false);
+    assert_int_equal(store_heat(f, 3), 9);
+    assert_int_equal(heat_on_disk(f, 3), 9);
+}
+
+static void heat_is_saved_while_it_changes_and_only_then(void **state)
+{
+    struct fixture *f = *state;
+    heat_raise(f, 3, 9);
+    assert_int_equal(heat_on_disk(f, 3), 0);
+    store_pass(f, SAVE_MS);
+    assert_int_equal(heat_on_disk(f, 3), 9);
+    operations_watch(0);
+    f->clock_ms += SAVE_MS;
+    (void)fetcher_step(f->tiers->fetcher);
+    assert_int_equal(operations, 0);
+}
+
+static void a_save_that_breaks_off_at_any_step_leaves_the_old_heat(void **state)
+{
+    struct fixture *f = *state;
+    heat_raise(f, 3, 5);
+    store_pass(f, SAVE_MS);
+    heat_raise(f, 3, 9);
+    unsigned number = 0;
+    for (bool failed = true; failed;) {
+        assert_int_equal(heat_on_disk(f, 3), 5);
+        assert_true(++number < 20);
+        operations_watch(number);
+        f->clock_ms += SAVE_MS;
+        (void)fetcher_step(f->tiers->fetcher);
+        file_faults_set(NULL);
+        failed = operations >= number;
+    }
+    assert_true(number > 4);
+    assert_int_equal(heat_on_disk(f, 3), 9);
+}
+
+static void a_damaged_or_short_file_is_ignored(void **state)
+{
+    struct fixture *f = *state;
+    char path[sizeof(f->warm_dir) + sizeof(HEAT_FILE_NAME) + 1];
+    snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, f->warm_dir);
+    for (unsigned damage = 0; damage < 4; damage++) {
+        heat_raise(f, 3, 9);
+        fixture_close(f);
+        const int fd = open(path, O_RDWR);
+        const off_t size = lseek(fd, 0, SEEK_END);
+        const off_t places[] = {0, 9, size / 2};
+        assert_true(fd >= 0);
+        assert_true(damage < 3 ? pwrite(fd, "\xff", 1, places[damage]) == 1
+                               : ftruncate(fd, size - 1) == 0);
+        close(fd);
+        fixture_open(f, false);
+        assert_int_equal(store_heat(f, 3), 0);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+        TEST(heat_outlives_a_stop_and_a_start_leaves_its_file),
+        TEST(heat_is_saved_while_it_changes_and_only_then),
+        TEST(a_save_that_breaks_off_at_any_step_leaves_the_old_heat),
+        TEST(a_damaged_or_short_file_is_ignored),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,134 @@
+/* See fetch_list.h. */
+#include "fetcher/fetch_list.h"
+
+#include "cold/read_queue.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Beside its bytes a key takes a place in the array, which may be half empty, and the allocator's
+ * overhead. */
+static size_t key_charge(size_t key_len)
+{
+    return sizeof(struct fetch_key) + key_len + 4 * sizeof(void *);
+}
+
+void fetch_list_clear(struct fetch_list *list)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        free(list->keys[i]);
+    }
+    free(list->keys);
+    *list = (struct fetch_list){.bytes_max = list->bytes_max};
+}
+
+bool fetch_list_add(struct fetch_list *list, const void *key, size_t key_len,
+                    const struct cold_location *location, uint32_t value_len)
+{
+    if (fetch_list_is_full(list)) {
+        return false;
+    }
+    if (list->n == list->capacity) {
+        const size_t capacity = list->capacity > 0 ? 2 * list->capacity : FETCH_BATCH_KEYS_MAX;
+        struct fetch_key **keys = reallocarray(list->keys, capacity, sizeof(struct fetch_key *));
+        if (keys == NULL) {
+            return false;
+        }
+        list->keys = keys;
+        list->capacity = capacity;
+    }
+    struct fetch_key *added = malloc(sizeof(*added) + key_len);
+    if (added == NULL) {
+        return false;
+    }
+    *added = (struct fetch_key){
+        .location = *location, .value_len = value_len, .key_len = (uint16_t)key_len};
+    memcpy(added->key, key, key_len);
+    list->keys[list->n++] = added;
+    list->bytes += key_charge(key_len);
+    list->sorted = false;
+    return true;
+}
+
+static int places_compare(const struct cold_location *a, const struct cold_location *b)
+{
+    return a->segment != b->segment ? (a->segment > b->segment) - (a->segment < b->segment)
+                                    : (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+static int fetch_keys_compare(const void *a, const void *b)
+{
+    return places_compare(&(*(struct fetch_key *const *)a)->location,
+                          &(*(struct fetch_key *const *)b)->location);
+}
+
+/* Also drops the keys that are there twice. */
+static void list_sort(struct fetch_list *list)
+{
+    qsort(list->keys, list->n, sizeof(struct fetch_key *), fetch_keys_compare);
+    size_t n = 0;
+    for (size_t i = 0; i < list->n; i++) {
+        struct fetch_key *key = list->keys[i];
+        if (n > 0 && places_compare(&list->keys[n - 1]->location, &key->location) == 0) {
+            list->bytes -= key_charge(key->key_len);
+            free(key);
+        } else {
+            list->keys[n++] = key;
+        }
+    }
+    list->n = n;
+    list->sorted = true;
+}
+
+/* The first key behind the head; that of the next sweep if there is none. */
+static size_t list_next(const struct fetch_list *list)
+{
+    size_t low = 0;
+    for (size_t high = list->n; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (places_compare(&list->keys[middle]->location, &list->head) <= 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low < list->n ? low : 0;
+}
+
+static bool is_neighbour(const struct cold_location *before, const struct cold_location *location)
+{
+    return location->segment == before->segment &&
+           location->offset <= before->offset + before->bytes + COLD_READ_GAP_BYTES;
+}
+
+size_t fetch_list_take(struct fetch_list *list, size_t n_max, unsigned seeks_max,
+                       struct fetch_key **ret_keys)
+{
+    if (list->n == 0) {
+        return 0;
+    }
+    if (!list->sorted) {
+        list_sort(list);
+    }
+    const size_t first = list_next(list);
+    size_t n = 0;
+    uint64_t bytes = 0;
+    for (unsigned seeks = 0; first + n < list->n && n < n_max; n++) {
+        struct fetch_key *key = list->keys[first + n];
+        seeks += n == 0 || !is_neighbour(&list->head, &key->location);
+        bytes += key->value_len;
+        if (n > 0 && (seeks > seeks_max || bytes > FETCH_BATCH_BYTES_MAX)) {
+            break;
+        }
+        ret_keys[n] = key;
+        list->head = key->location;
+        list->bytes -= key_charge(key->key_len);
+    }
+    list->n -= n;
+    memmove(list->keys + first, list->keys + first + n,
+            (list->n - first) * sizeof(struct fetch_key *));
+    if (list->n == 0) {
+        fetch_list_clear(list);
+    }
+    return n;
+}

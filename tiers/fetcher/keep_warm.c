@@ -1,0 +1,414 @@
+/* See keep_warm.h.
+ *
+ * The first walk begins at opening. So it makes no difference how a value became cold: under other
+ * prefixes, or in the engine that a checkpoint came from. Later walks follow flushes, to keep the figures
+ * true, and take a small part of the time.
+ *
+ * Failures: a value that cannot be read or written stays cold, and a later walk finds it again. */
+#include "fetcher/keep_warm.h"
+
+#include "fetcher/fetcher.h"
+#include "mover/private.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define STEP_ITEMS 1024
+/* The pause after a walk: at least REST_MS_MIN, and REST_FACTOR times its own time. */
+#define REST_MS_MIN 1000
+#define REST_FACTOR 50
+/* The pause if none of the cold values could be brought up. */
+#define RETRY_MS 30000
+
+/* The fetcher reads no further batch while this much waits for the mover. */
+#define OFFERS_MAX      1024
+#define OFFER_BYTES_MAX (2u << 20)
+
+/* Of a prefix in an event. */
+#define SHOWN_BYTES 100
+
+struct prefix {
+    size_t len;
+    unsigned char bytes[TIERS_KEY_BYTES_MAX];
+    /* No key has this prefix, but some would if it were written otherwise: a constant advice */
+    const char *_Atomic advice;
+    bool advice_told; /* Mover */
+};
+
+struct figures {
+    _Atomic uint64_t keys, bytes, cold_keys;
+};
+
+struct keep_warm {
+    struct figures figures; /* Of the last walk; those of the present one if they are higher */
+    atomic_bool no_room;
+    _Atomic uint64_t promoted;
+    bool over_budget_told, no_room_told; /* Mover */
+
+    /* The walk. Only for the fetcher. */
+    bool walking;
+    size_t at; /* The prefix */
+    unsigned char key[TIERS_KEY_BYTES_MAX];
+    size_t key_len; /* Of the last key under it; 0: none yet */
+    struct figures counted;
+    uint64_t spent_ms, ended_ms;
+    uint64_t flushes_seen, promoted_seen; /* At its beginning */
+
+    pthread_mutex_t mutex; /* Guards the offers. A leaf */
+    const struct tiers_record *offers[OFFERS_MAX];
+    size_t n_offers, offers_bytes;
+
+    size_t n;
+    struct prefix prefixes[]; /* In key order. None begins with another */
+};
+
+/* ---- Prefixes ---- */
+
+static bool begins_with(const void *key, size_t key_len, const void *prefix, size_t prefix_len)
+{
+    return key_len >= prefix_len && memcmp(key, prefix, prefix_len) == 0;
+}
+
+static int prefixes_compare(const void *a, const void *b)
+{
+    const struct prefix *x = a, *y = b;
+    const int order = memcmp(x->bytes, y->bytes, x->len < y->len ? x->len : y->len);
+    return order != 0 ? order : (x->len > y->len) - (x->len < y->len);
+}
+
+struct keep_warm *keep_warm_new(const struct tiers_key *prefixes, size_t n)
+{
+    struct keep_warm *keep = calloc(1, sizeof(*keep) + n * sizeof(struct prefix));
+    if (keep == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        assert(prefixes[i].len > 0 && prefixes[i].len <= TIERS_KEY_BYTES_MAX);
+        keep->prefixes[i].len = prefixes[i].len;
+        memcpy(keep->prefixes[i].bytes, prefixes[i].bytes, prefixes[i].len);
+    }
+    qsort(keep->prefixes, n, sizeof(struct prefix), prefixes_compare);
+    for (size_t i = 0; i < n; i++) {
+        const struct prefix *prefix = &keep->prefixes[i];
+        if (!keep_warm_covers(keep, prefix->bytes, prefix->len)) {
+            memmove(&keep->prefixes[keep->n++], prefix, sizeof(*prefix));
+        }
+    }
+    keep->walking = n > 0;
+    pthread_mutex_init(&keep->mutex, NULL);
+    return keep;
+}
+
+void keep_warm_free(struct keep_warm *keep_warm)
+{
+    if (keep_warm == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < keep_warm->n_offers; i++) {
+        tiers_record_release(keep_warm->offers[i]);
+    }
+    pthread_mutex_destroy(&keep_warm->mutex);
+    free(keep_warm);
+}
+
+bool keep_warm_covers(const struct keep_warm *keep_warm, const void *key, size_t key_len)
+{
+    for (size_t low = 0, high = keep_warm->n; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        const struct prefix *prefix = &keep_warm->prefixes[middle];
+        const int order = memcmp(key, prefix->bytes, key_len < prefix->len ? key_len : prefix->len);
+        if (order == 0 && key_len >= prefix->len) {
+            return true;
+        }
+        if (order > 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return false;
+}
+
+/* ---- The walk ---- */
+
+/* The first key with this prefix, or the next one after `after` (may be NULL). TIERS_NOT_FOUND: there is
+ * none. */
+static int item_next(struct warm_read *read, struct tiers_key prefix, const struct tiers_key *after,
+                     struct tiers_key *ret_key, struct warm_item *ret_item)
+{
+    struct tiers_key key = prefix;
+    int error = after != NULL ? TIERS_NOT_FOUND
+                              : warm_get(read, TIERS_SPACE_USER, key.bytes, key.len, ret_item);
+    if (error == TIERS_NOT_FOUND) {
+        after = after != NULL ? after : &prefix;
+        error = warm_next(read, TIERS_SPACE_USER, after->bytes, after->len, &key.bytes, &key.len,
+                          ret_item);
+    }
+    if (error) {
+        return error;
+    }
+    *ret_key = key;
+    return begins_with(key.bytes, key.len, prefix.bytes, prefix.len) ? 0 : TIERS_NOT_FOUND;
+}
+
+static bool has_keys(struct warm_read *read, const unsigned char *prefix, size_t len)
+{
+    struct tiers_key key;
+    struct warm_item item;
+    return len > 0 && len <= TIERS_KEY_BYTES_MAX &&
+           item_next(read, (struct tiers_key){prefix, len}, NULL, &key, &item) == 0;
+}
+
+/* For a prefix without keys. NULL: no usual mistake explains that. */
+static const char *advice_find(struct warm_read *read, const struct prefix *prefix)
+{
+    unsigned char slashed[1 + TIERS_KEY_BYTES_MAX] = {'/'};
+    memcpy(slashed + 1, prefix->bytes, prefix->len);
+    if (prefix->bytes[0] == '/' && has_keys(read, prefix->bytes + 1, prefix->len - 1)) {
+        return "some do without its first slash";
+    }
+    if (has_keys(read, slashed, prefix->len + 1)) {
+        return "some do with a slash before it";
+    }
+    if (prefix->bytes[prefix->len - 1] == '*' && has_keys(read, prefix->bytes, prefix->len - 1)) {
+        return "some do without its *, which is no wildcard";
+    }
+    return NULL;
+}
+
+/* Counts the next items of the present prefix. TIERS_NOT_FOUND: they were its last. */
+static int items_count(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold,
+                       unsigned *n_left)
+{
+    struct keep_warm *keep = tiers->keep_warm;
+    struct prefix *prefix = &keep->prefixes[keep->at];
+    struct tiers_key key = {keep->key, keep->key_len};
+    for (; *n_left > 0 && !fetch_list_is_full(cold); --*n_left) {
+        struct warm_item item;
+        int error = item_next(read, (struct tiers_key){prefix->bytes, prefix->len},
+                              key.len > 0 ? &key : NULL, &key, &item);
+        if (error) {
+            return error;
+        }
+        memcpy(keep->key, key.bytes, key.len);
+        keep->key_len = key.len;
+        engine_count(&keep->counted.keys, 1);
+        if (item.cold) {
+            engine_count(&keep->counted.cold_keys, 1);
+            (void)fetch_list_add(cold, key.bytes, key.len, &item.location, item.value_len);
+        } else {
+            engine_count(&keep->counted.bytes, warm_item_bytes(tiers->warm, key.len, &item));
+        }
+    }
+    return 0;
+}
+
+static void figure_publish(_Atomic uint64_t *figure, uint64_t counted, bool is_final)
+{
+    if (is_final || counted > atomic_load(figure)) {
+        atomic_store(figure, counted);
+    }
+}
+
+static void walk_continue(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold)
+{
+    struct keep_warm *keep = tiers->keep_warm;
+    const uint64_t begin_ms = engine_now_ms(tiers);
+    unsigned n_left = STEP_ITEMS;
+    /* Readers and the scrubber report a damaged item. Here it only ends the walk through its prefix. */
+    while (keep->at < keep->n && items_count(tiers, read, cold, &n_left) != 0) {
+        struct prefix *prefix = &keep->prefixes[keep->at++];
+        if (keep->key_len == 0) {
+            atomic_store(&prefix->advice, advice_find(read, prefix));
+        }
+        keep->key_len = 0;
+    }
+    keep->walking = keep->at < keep->n;
+    keep->ended_ms = engine_now_ms(tiers);
+    keep->spent_ms += keep->ended_ms - begin_ms;
+    figure_publish(&keep->figures.keys, keep->counted.keys, !keep->walking);
+    figure_publish(&keep->figures.bytes, keep->counted.bytes, !keep->walking);
+    figure_publish(&keep->figures.cold_keys, keep->counted.cold_keys, !keep->walking);
+}
+
+static bool walk_is_due(struct tiers *tiers, const struct fetch_list *cold)
+{
+    struct keep_warm *keep = tiers->keep_warm;
+    const uint64_t rested_ms = engine_now_ms(tiers) - keep->ended_ms;
+    if (keep->n == 0 || cold->n > 0 || rested_ms < REST_MS_MIN) {
+        return false;
+    }
+    if (atomic_load(&keep->promoted) != keep->promoted_seen) {
+        return true;
+    }
+    return rested_ms >= keep->spent_ms * REST_FACTOR &&
+           (keep->counted.cold_keys > 0
+                ? rested_ms >= RETRY_MS
+                : atomic_load(&tiers->counters.flushes) != keep->flushes_seen);
+}
+
+uint64_t keep_warm_walk_step(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold)
+{
+    struct keep_warm *keep = tiers->keep_warm;
+    if (!keep->walking && walk_is_due(tiers, cold)) {
+        keep->walking = true;
+        keep->at = 0;
+        keep->spent_ms = 0;
+        keep->counted.keys = keep->counted.bytes = keep->counted.cold_keys = 0;
+        keep->flushes_seen = atomic_load(&tiers->counters.flushes);
+        keep->promoted_seen = atomic_load(&keep->promoted);
+    }
+    /* A list that is filled in large parts is seldom sorted. */
+    if (!keep->walking || cold->bytes > cold->bytes_max / 2 || warm_read_begin(read) != 0) {
+        return FETCHER_IDLE_MS;
+    }
+    walk_continue(tiers, read, cold);
+    warm_read_end(read);
+    return keep->walking ? 1 : FETCHER_IDLE_MS;
+}
+
+static bool is_over_budget(const struct tiers *tiers)
+{
+    return atomic_load(&tiers->keep_warm->figures.bytes) > tiers->options.warm_bytes;
+}
+
+void keep_warm_stats(const struct tiers *tiers, struct tiers_stats *stats)
+{
+    const struct figures *figures = &tiers->keep_warm->figures;
+    stats->keep_warm_keys = atomic_load(&figures->keys);
+    stats->keep_warm_bytes = atomic_load(&figures->bytes);
+    stats->keep_warm_cold_keys = atomic_load(&figures->cold_keys);
+    stats->keep_warm_over_budget = is_over_budget(tiers);
+}
+
+/* ---- Offers ---- */
+
+bool keep_warm_takes(struct keep_warm *keep_warm, bool fits)
+{
+    atomic_store(&keep_warm->no_room, !fits);
+    pthread_mutex_lock(&keep_warm->mutex);
+    const bool takes = fits && keep_warm->n_offers + FETCH_BATCH_KEYS_MAX <= OFFERS_MAX &&
+                       keep_warm->offers_bytes < OFFER_BYTES_MAX;
+    pthread_mutex_unlock(&keep_warm->mutex);
+    return takes;
+}
+
+void keep_warm_offer(struct keep_warm *keep_warm, const struct tiers_record *record)
+{
+    tiers_record_retain(record);
+    pthread_mutex_lock(&keep_warm->mutex);
+    assert(keep_warm->n_offers < OFFERS_MAX);
+    keep_warm->offers[keep_warm->n_offers++] = record;
+    keep_warm->offers_bytes += record->charge;
+    pthread_mutex_unlock(&keep_warm->mutex);
+}
+
+/* Writes the records whose items are cold and unchanged. Where the cold copy lies by now does not
+ * matter: the digest covers the value and all metadata. */
+static int offers_promote(struct tiers *tiers, const struct tiers_record *const *records, size_t n)
+{
+    struct warm_write *write = NULL;
+    uint64_t keys = 0, bytes = 0;
+    int error = warm_write_begin(tiers->warm, &write);
+    if (error) {
+        return error;
+    }
+    for (size_t i = 0; i < n && error == 0; i++) {
+        const struct tiers_record *record = records[i];
+        struct warm_item item;
+        error = warm_write_get(write, TIERS_SPACE_USER, tiers_record_key(record), record->key_len,
+                               &item);
+        if (error == 0 && item.cold && item.digest == tiers_record_digest(record) &&
+            item.meta.mod_revision == tiers_record_meta(record)->mod_revision) {
+            error = warm_put_record(write, record);
+            keys++;
+            bytes += record->value_len;
+        }
+        error = error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    if (error || keys == 0) {
+        warm_write_abort(write);
+        return error;
+    }
+    error = warm_write_commit(write);
+    if (error == 0) {
+        engine_count(&tiers->counters.promoted_warm_keys, keys);
+        engine_count(&tiers->counters.promoted_warm_bytes, bytes);
+    }
+    return error;
+}
+
+bool keep_warm_promote(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    struct keep_warm *keep = tiers->keep_warm;
+    const struct tiers_record *records[OFFERS_MAX];
+    if (keep->n == 0 || mover_copies_paused(mover, engine_now_ms(tiers))) {
+        return false;
+    }
+    pthread_mutex_lock(&keep->mutex);
+    const size_t n = keep->n_offers;
+    memcpy(records, keep->offers, n * sizeof(const struct tiers_record *));
+    keep->n_offers = keep->offers_bytes = 0;
+    pthread_mutex_unlock(&keep->mutex);
+    if (n == 0) {
+        return false;
+    }
+    int error = offers_promote(tiers, records, n);
+    if (error) {
+        mover_index_failed(mover, error, "values that must stay warm could not be promoted");
+    } else {
+        engine_count(&keep->promoted, n);
+    }
+    for (size_t i = 0; i < n; i++) {
+        tiers_record_release(records[i]);
+    }
+    fetcher_wake(tiers->fetcher);
+    return true;
+}
+
+/* ---- Events ---- */
+
+static void advice_tell(const struct tiers *tiers, struct prefix *prefix)
+{
+    const char *advice = atomic_load(&prefix->advice);
+    if (advice == NULL || prefix->advice_told) {
+        return;
+    }
+    char shown[SHOWN_BYTES + sizeof("%00")] = "";
+    for (size_t i = 0, length = 0; i < prefix->len && length < SHOWN_BYTES; i++) {
+        const unsigned char byte = prefix->bytes[i];
+        length += (size_t)snprintf(shown + length, sizeof(shown) - length,
+                                   byte < 0x80 && isprint(byte) ? "%c" : "%%%02X", byte);
+    }
+    prefix->advice_told = true;
+    engine_event(tiers, TIERS_EVENT_WARNING, "keep_warm_unmatched",
+                 "no key begins with the keep_warm prefix \"%s\"; %s", shown, advice);
+}
+
+void keep_warm_tell(struct tiers *tiers)
+{
+    struct keep_warm *keep = tiers->keep_warm;
+    for (size_t i = 0; i < keep->n; i++) {
+        advice_tell(tiers, &keep->prefixes[i]);
+    }
+    const bool over_budget = is_over_budget(tiers);
+    if (over_budget && !keep->over_budget_told) {
+        engine_event(
+            tiers, TIERS_EVENT_WARNING, "keep_warm_over_budget",
+            "the values under keep_warm alone take %llu bytes, and warm_bytes is %llu. They "
+            "stay on the SSD, and all other values go to the cold tier",
+            (unsigned long long)atomic_load(&keep->figures.bytes),
+            (unsigned long long)tiers->options.warm_bytes);
+    }
+    keep->over_budget_told = over_budget;
+    if (atomic_load(&keep->no_room) && !keep->no_room_told) {
+        keep->no_room_told = true;
+        engine_event(tiers, TIERS_EVENT_WARNING, "keep_warm_no_room",
+                     "cold values under keep_warm stay cold while the SSD or warm_map_bytes is "
+                     "nearly used up");
+    }
+}
