@@ -546,6 +546,7 @@ static void on_housekeeping(uv_timer_t *timer)
     health_check(replica);
     leases_turn(replica);
     locks_turn(replica);
+    hint_relay_turn(replica);
     transfer_serve_poll(replica);
     transfer_fetch_poll(replica);
     truncate_log_if_long(replica);

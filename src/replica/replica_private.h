@@ -15,6 +15,7 @@
 #include "replica/forward/server.h"
 #include "replica/health/catch_up.h"
 #include "replica/health/health.h"
+#include "replica/hint_relay.h"
 #include "replica/history_feed.h"
 #include "replica/lease/leases.h"
 #include "replica/lease/locks.h"
@@ -77,6 +78,7 @@ struct replica {
     struct leases leases;             /* How long the leases of keys still last */
     struct locks locks;               /* Writes that wait for a lock */
     struct session_orphans orphans;   /* Keys of sessions that have ended */
+    struct hint_relay hint_relay;     /* The leader's heat on its way to the other members */
 
     struct changes changes;                 /* Changes of the membership */
     struct own_member own_member;           /* This node's row in the member table */

@@ -10,6 +10,10 @@ static void frame_open(struct replica *replica, enum forward_kind kind, raft_id 
 {
     if (kind == FORWARD_REQUESTS) {
         forward_server_take(replica, from, run, number, frame, bytes);
+    } else if (kind == FORWARD_HINTS_WANTED) {
+        hint_relay_asked(replica, from, run, number);
+    } else if (kind == FORWARD_HINTS) {
+        hint_relay_receive(replica, from, number, frame, bytes);
     } else if (kind != FORWARD_RESPONSES) {
         confirm_receive(replica, kind, from, number);
     } else if (run == replica->run) {

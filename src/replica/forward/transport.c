@@ -83,7 +83,6 @@ enum forward_kind forward_kind(const struct raft_message *message)
         return FORWARD_NONE;
     }
     const uint64_t later = append->prev_log_index - REQUESTS_INDEX;
-    return later <= FORWARD_CONFIRMED - FORWARD_REQUESTS
-               ? (enum forward_kind)(FORWARD_REQUESTS + later)
-               : FORWARD_NONE;
+    return later <= FORWARD_HINTS - FORWARD_REQUESTS ? (enum forward_kind)(FORWARD_REQUESTS + later)
+                                                     : FORWARD_NONE;
 }

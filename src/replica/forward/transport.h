@@ -17,13 +17,15 @@
 
 struct driver;
 
-/* For the last two see confirm.h. */
+/* For WANTED and CONFIRMED see confirm.h, for the last two replica/hint_relay.h. */
 enum forward_kind {
     FORWARD_NONE,
     FORWARD_REQUESTS,
     FORWARD_RESPONSES,
     FORWARD_WANTED,
-    FORWARD_CONFIRMED
+    FORWARD_CONFIRMED,
+    FORWARD_HINTS_WANTED,
+    FORWARD_HINTS
 };
 
 #define FORWARD_FRAMES_MAX 1024
