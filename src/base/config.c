@@ -86,7 +86,7 @@ static int unknown_flag(const struct loading *loading, const char *name)
 static int flag_store(struct loading *loading, enum config_setting setting, const char *value)
 {
     const char *before = loading->flags[setting];
-    const bool adds = before != NULL && config_rows[setting].type == CONFIG_TYPE_list;
+    const bool adds = before != NULL && config_value_is_list(&config_rows[setting]);
     char *text = NULL;
     if (asprintf(&text, "%s%s%s", adds ? before : "", adds ? "," : "", value) < 0) {
         return fail_memory(loading);

@@ -34,6 +34,7 @@ enum config_source {
 struct config {
 #define CONFIG_FIELD_text(field)     char *field;
 #define CONFIG_FIELD_list(field)     char *field;
+#define CONFIG_FIELD_prefixes(field) char *field; /* See config_prefixes.h */
 #define CONFIG_FIELD_figures(field)  char *field;
 #define CONFIG_FIELD_choice(field)   char *field;
 #define CONFIG_FIELD_u64(field)      uint64_t field;

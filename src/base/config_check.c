@@ -2,6 +2,7 @@
 #include "base/config_check.h"
 
 #include "base/address.h"
+#include "base/config_prefixes.h"
 #include "base/config_value.h"
 
 #include <ctype.h>
@@ -115,6 +116,28 @@ static int join_check(struct config_objection *objection, const struct config *c
             break;
         }
         at += length + 1;
+    }
+    return 0;
+}
+
+static int keep_warm_check(struct config_objection *objection, const struct config *config)
+{
+    enum { SHOWN_BYTES = 60 };
+    const size_t n = config_prefixes_count(config->keep_warm);
+    const char *at = config->keep_warm;
+    for (size_t i = 0; i < n; i++) {
+        struct config_prefix prefix;
+        const char *text = at;
+        const size_t length = strcspn(text, ",");
+        const char *problem = config_prefix_next(&at, &prefix);
+        if (problem != NULL && length > 0 && length <= SHOWN_BYTES) {
+            return refuse(objection, CONFIG_SETTING_keep_warm, "the prefix \"%.*s\" %s",
+                          (int)length, text, problem);
+        }
+        if (problem != NULL) {
+            return refuse(objection, CONFIG_SETTING_keep_warm, "prefix number %zu %s", i + 1,
+                          problem);
+        }
     }
     return 0;
 }
@@ -238,7 +261,8 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                       (unsigned long long)config->election_timeout);
     }
     if (tls_check(objection, config) != 0 || writes_check(objection, config) != 0 ||
-        latencies_check(objection, config) != 0 || trace_check(objection, config) != 0) {
+        latencies_check(objection, config) != 0 || trace_check(objection, config) != 0 ||
+        keep_warm_check(objection, config) != 0) {
         return -1;
     }
     if (strcmp(config->policy, "auto") == 0 && !config->curve) {

@@ -5,6 +5,7 @@
 #include "base/config_file.h"
 
 #include "base/config_name.h"
+#include "base/config_prefixes.h"
 #include "base/config_value.h"
 #include "base/nearest.h"
 
@@ -144,9 +145,9 @@ static bool is_null(const yaml_node_t *node)
     return false;
 }
 
-/* Adds one text, which must be a scalar, to a value that may be a list. */
+/* Adds one text, which must be a scalar, to a value that may be a list. `is_prefix`: it is exactly one prefix. */
 static int text_add(const struct reading *reading, const char *name, const yaml_node_t *node,
-                    FILE *out)
+                    bool is_prefix, FILE *out)
 {
     if (node->type != YAML_SCALAR_NODE) {
         return fail_at(reading, line_of(node),
@@ -156,10 +157,17 @@ static int text_add(const struct reading *reading, const char *name, const yaml_
     if (strlen(text) != node->data.scalar.length) {
         return fail_at(reading, line_of(node), "%s: the value has a NUL byte", name);
     }
+    if (is_prefix && *text == '\0') {
+        return fail_at(reading, line_of(node), "%s: a prefix is empty", name);
+    }
     if (ftell(out) > 0) {
         fputc(',', out);
     }
-    fputs(text, out);
+    if (is_prefix) {
+        config_prefix_quote(text, out);
+    } else {
+        fputs(text, out);
+    }
     return 0;
 }
 
@@ -167,16 +175,16 @@ static int value_write(struct reading *reading, const struct config_row *row,
                        const yaml_node_t *node, FILE *out)
 {
     if (node->type != YAML_SEQUENCE_NODE) {
-        return text_add(reading, row->name, node, out);
+        return text_add(reading, row->name, node, false, out);
     }
-    if (row->type != CONFIG_TYPE_list && row->type != CONFIG_TYPE_figures) {
+    if (!config_value_is_list(row) && row->type != CONFIG_TYPE_figures) {
         return fail_at(reading, line_of(node), "%s takes one value, not a list", row->name);
     }
     int result = 0;
     for (yaml_node_item_t *item = node->data.sequence.items.start;
          result == 0 && item < node->data.sequence.items.top; item++) {
-        result =
-            text_add(reading, row->name, yaml_document_get_node(&reading->document, *item), out);
+        result = text_add(reading, row->name, yaml_document_get_node(&reading->document, *item),
+                          row->type == CONFIG_TYPE_prefixes, out);
     }
     return result;
 }

@@ -5,6 +5,7 @@
  *
  * type      text, list (of words with commas between them) and figures (three decimal numbers):
  *           least and most bound the length.
+ *           prefixes: a list of key prefixes, as config_prefixes.h describes it.
  *           u64: a plain number. bytes: takes KiB, MiB, GiB, TiB. ms: takes ms, s, m, h, d.
  *           share: as bytes, or auto: a share of memory_bytes.
  *           fraction: 0.01 or 1%; least and most are millionths.
@@ -163,6 +164,10 @@
     X(bytes, warm_bytes, "4GiB", 1048576, 1125899906842624, MEMORY, MAIN,                          \
       "Space of the warm tier; beyond it, values move to the cold tier.",                          \
       "Raise it to the space that the SSD has for values.")                                        \
+    X(prefixes, keep_warm, "", 0, 16384, MEMORY, MORE,                                             \
+      "Key prefixes whose values never move to the cold tier, such as config/,/registry/leases/.", \
+      "Set it on all nodes for keys that are rarely read but must not wait for the hard disk. "    \
+      "Write %2C for a comma in a prefix, %25 for a percent sign, and %XX for any other byte.")    \
     X(choice, policy, "lru", 0, 0, MEMORY, MAIN,                                                   \
       "{lru,clock,slru,twoq,arc,s3fifo,sieve,wtinylfu,auto} Eviction policy of the hot tier; "     \
       "auto picks the best one for the load.",                                                     \

@@ -10,10 +10,15 @@
 #include <string.h>
 #include <strings.h>
 
+bool config_value_is_list(const struct config_row *row)
+{
+    return row->type == CONFIG_TYPE_list || row->type == CONFIG_TYPE_prefixes;
+}
+
 /* Does the field hold a text of its own? */
 static bool is_text(const struct config_row *row)
 {
-    return row->type == CONFIG_TYPE_text || row->type == CONFIG_TYPE_list ||
+    return row->type == CONFIG_TYPE_text || config_value_is_list(row) ||
            row->type == CONFIG_TYPE_figures || row->type == CONFIG_TYPE_choice;
 }
 
@@ -119,7 +124,7 @@ static bool choice_set(struct config *config, const struct config_row *row, cons
     return found != NULL && text_set(config, row, found, found_length);
 }
 
-/* Words, separated by one comma each whatever stood between them. */
+/* Words, separated by one comma each whatever stood between them. A prefix may have blanks within. */
 static bool list_set(struct config *config, const struct config_row *row, const char *text)
 {
     static const char blanks[] = " \t\r\n";
@@ -128,7 +133,10 @@ static bool list_set(struct config *config, const struct config_row *row, const 
         return false;
     }
     for (const char *at = text + strspn(text, blanks); *at != '\0';) {
-        const size_t length = strcspn(at, ", \t\r\n");
+        size_t length = strcspn(at, row->type == CONFIG_TYPE_prefixes ? ",\t\r\n" : ", \t\r\n");
+        while (length > 0 && at[length - 1] == ' ') {
+            length--;
+        }
         memcpy(end, at, length);
         end += length;
         at += length;
@@ -178,6 +186,7 @@ bool config_value_set(struct config *config, const struct config_row *row, const
         set = setting_text_valid(row, trimmed) && text_set(config, row, trimmed, strlen(trimmed));
         break;
     case CONFIG_TYPE_list:
+    case CONFIG_TYPE_prefixes:
         set = list_set(config, row, trimmed);
         break;
     case CONFIG_TYPE_figures:
@@ -266,6 +275,7 @@ void config_value_print(const struct config *config, const struct config_row *ro
     switch (row->type) {
     case CONFIG_TYPE_text:
     case CONFIG_TYPE_list:
+    case CONFIG_TYPE_prefixes:
     case CONFIG_TYPE_figures:
     case CONFIG_TYPE_choice:
         fputc('"', out);
@@ -302,6 +312,7 @@ void config_value_range(const struct config_row *row, char *ret_text, size_t tex
         snprintf(ret_text, text_size, "text");
         break;
     case CONFIG_TYPE_list:
+    case CONFIG_TYPE_prefixes:
         snprintf(ret_text, text_size, "list");
         break;
     case CONFIG_TYPE_figures:
@@ -334,6 +345,11 @@ void config_value_allowed(const struct config_row *row, char *ret_text, size_t t
     case CONFIG_TYPE_list:
         snprintf(ret_text, text_size, "printable UTF-8 text of %" PRIu64 " to %" PRIu64 " bytes",
                  row->least, row->most);
+        break;
+    case CONFIG_TYPE_prefixes:
+        snprintf(ret_text, text_size,
+                 "printable UTF-8 text of at most %" PRIu64 " bytes; write other bytes as %%XX",
+                 row->most);
         break;
     case CONFIG_TYPE_figures:
         snprintf(ret_text, text_size, "%s such as %s", range, row->default_text);

@@ -7,6 +7,7 @@
 enum config_type {
     CONFIG_TYPE_text,
     CONFIG_TYPE_list,
+    CONFIG_TYPE_prefixes,
     CONFIG_TYPE_figures,
     CONFIG_TYPE_u64,
     CONFIG_TYPE_bytes,
@@ -47,6 +48,8 @@ extern const char *const config_group_titles[CONFIG_GROUPS_N];
 /* Reads a text into the setting's field. False: the text is not allowed, or memory is short
  * (errno is ENOMEM then, else 0). An earlier value is freed. */
 bool config_value_set(struct config *config, const struct config_row *row, const char *text);
+/* Does it take any number of items? */
+bool config_value_is_list(const struct config_row *row);
 /* Is the text one of the words for true and false? */
 bool config_value_is_flag(const char *text);
 void config_value_free(struct config *config, const struct config_row *row);

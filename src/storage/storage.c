@@ -1,11 +1,13 @@
 /* See storage.h. */
 #include "storage/storage.h"
 
+#include "base/config_prefixes.h"
 #include "base/log.h"
 #include "base/service.h"
 #include "storage/cold_watch.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
 #define ERROR_TEXT_BYTES 512
@@ -91,6 +93,31 @@ static int cold_watch_open(struct storage *storage, const struct config *config,
     return 0;
 }
 
+/* Adds the prefixes of the list, which config_load has checked, to the options. */
+static int open_keeping_warm(struct tiers_options *options, const char *keep_warm,
+                             struct tiers **ret_tiers, char *error_text, size_t error_text_size)
+{
+    _Static_assert(CONFIG_PREFIX_BYTES_MAX == TIERS_KEY_BYTES_MAX, "any key can be a prefix");
+    const size_t n = config_prefixes_count(keep_warm);
+    struct config_prefix *prefixes = calloc(n + 1, sizeof(*prefixes));
+    struct tiers_key *keys = calloc(n + 1, sizeof(*keys));
+    int error = TIERS_NO_MEMORY;
+    if (prefixes != NULL && keys != NULL) {
+        for (size_t i = 0; i < n; i++) {
+            (void)config_prefix_next(&keep_warm, &prefixes[i]);
+            keys[i] = (struct tiers_key){.bytes = prefixes[i].bytes, .len = prefixes[i].len};
+        }
+        options->keep_warm = keys;
+        options->n_keep_warm = n;
+        error = tiers_open(options, ret_tiers, error_text, error_text_size);
+    } else {
+        snprintf(error_text, error_text_size, "%s", tiers_strerror(error));
+    }
+    free(keys);
+    free(prefixes);
+    return error;
+}
+
 int storage_open(struct storage *storage, const struct config *config,
                  const struct storage_place *place, char *error_text, size_t error_text_size)
 {
@@ -124,7 +151,8 @@ int storage_open(struct storage *storage, const struct config *config,
     options.on_durable = on_durable;
     options.on_ready = on_ready;
     options.on_failed = on_failed;
-    return tiers_open(&options, &storage->tiers, error_text, error_text_size) == 0
+    return open_keeping_warm(&options, config->keep_warm, &storage->tiers, error_text,
+                             error_text_size) == 0
                ? cold_watch_open(storage, config, place, error_text, error_text_size)
                : -1;
 }

@@ -101,12 +101,31 @@ static json_t *placement_json(const struct tiers_placement *placement)
     return object;
 }
 
+static json_t *keep_warm_json(struct tiers *tiers)
+{
+    struct tiers_stats stats;
+    json_t *object = json_object();
+
+    tiers_stats(tiers, &stats);
+    json_object_set_new(object, "keys", json_integer(stats.keep_warm_keys));
+    json_object_set_new(object, "bytes", json_integer(stats.keep_warm_bytes));
+    json_object_set_new(object, "cold_keys", json_integer(stats.keep_warm_cold_keys));
+    json_object_set_new(object, "over_budget", json_boolean(stats.keep_warm_over_budget));
+    if (stats.keep_warm_over_budget) {
+        json_object_set_new(object, "warning",
+                            json_string("the values under keep-warm alone exceed warm-bytes"));
+    }
+    return object;
+}
+
 void tiers_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct tiers_placement placement;
 
     tiers_placement(loop->server->options.tiers, &placement);
-    send_figures(req, loop, placement_json(&placement));
+    json_t *object = placement_json(&placement);
+    json_object_set_new(object, "keep_warm", keep_warm_json(loop->server->options.tiers));
+    send_figures(req, loop, object);
 }
 
 /* ---- /tiers/curve ---- */

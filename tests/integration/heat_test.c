@@ -1,0 +1,166 @@
+/* What real nodes keep off the hard disk: keys in use over a failover and a kill, and the prefixes of
+ * keep-warm. The keys are "part N/I", and most of their values are cold. */
+#include "backup_fixture.h"
+
+#include "lib/http.h"
+#include "lib/wait.h"
+
+#include <glob.h>
+#include <stdlib.h>
+
+#define PARTS       60
+#define PART_KEYS   100
+#define VALUE_BYTES 1000
+/* Neither the first keys nor the last, which may have stayed in memory or on the SSD. */
+#define USED_PART 30
+
+#define FLAGS "--hot-bytes=2MiB", "--warm-bytes=2MiB", "--flush-interval=50ms", "--heartbeat=50ms"
+
+static uint64_t figure(const struct cluster *cluster, size_t node, const char *name)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "tiers.%s", name);
+    return cluster_status_number(cluster, node, path);
+}
+
+static void parts_write(struct cluster *cluster, size_t nodes)
+{
+    static char body[PART_KEYS * (VALUE_BYTES + 32)], value[VALUE_BYTES + 1];
+    for (unsigned part = 0; part < PARTS; part++) {
+        char *end = body;
+        for (unsigned i = 0; i < PART_KEYS; i++) {
+            random_text(part * PART_KEYS + i, value, sizeof(value));
+            end += sprintf(end, "%c\"part %02u/%02u\":\"%s\"", i == 0 ? '{' : ',', part, i, value);
+        }
+        memcpy(end, "}", 2);
+        WAIT_UNTIL(http_status((struct http_request){.method = "POST",
+                                                     .address = cluster_address(cluster, 0),
+                                                     .path = "/key",
+                                                     .body = body,
+                                                     .follow = true}) == 200);
+    }
+    cluster_expect_agreement(cluster);
+    for (size_t node = 0; node < nodes; node++) {
+        WAIT_UNTIL(figure(cluster, node, "dirty_bytes") == 0 &&
+                   figure(cluster, node, "warm_used_bytes") <= 2u << 20);
+    }
+}
+
+/* Reads each key of the part from that node itself. Returns how many the hard disk has answered. */
+static uint64_t part_read(const struct cluster *cluster, size_t node, unsigned part)
+{
+    const uint64_t before = figure(cluster, node, "hits_cold");
+    for (unsigned i = 0; i < PART_KEYS; i++) {
+        char path[64];
+        snprintf(path, sizeof(path), "/key/part%%20%02u/%02u?level=stale", part, i);
+        assert_int_equal(http_get_status(cluster_address(cluster, node), path), 200);
+    }
+    return figure(cluster, node, "hits_cold") - before;
+}
+
+static bool has_fetched(const struct cluster *cluster, size_t node)
+{
+    return figure(cluster, node, "fetched_keys") >= PART_KEYS * 9 / 10;
+}
+
+/* Reads on whoever leads. Whether both nodes have the keys by now: by those reads, or by hints. */
+static bool read_until_both_have(struct cluster *cluster, size_t a, size_t b)
+{
+    const size_t leader = cluster_wait_leader(cluster);
+    const size_t other = leader == a ? b : a;
+    return part_read(cluster, leader, USED_PART) == 0 &&
+           figure(cluster, other, "fetched_keys") + figure(cluster, other, "hits_cold") >=
+               PART_KEYS * 9 / 10;
+}
+
+static void followers_have_the_keys_in_use_even_one_that_was_down(void **state)
+{
+    struct cluster *cluster = cluster_start(3, (const char *const[]){FLAGS, NULL});
+    parts_write(cluster, 3);
+    const size_t leader = cluster_wait_leader(cluster);
+    const size_t up = (leader + 1) % 3, down = (leader + 2) % 3;
+    cluster_node_kill(cluster, down);
+    for (unsigned round = 0; round < 3; round++) {
+        (void)part_read(cluster, leader, USED_PART);
+    }
+    WAIT_UNTIL(read_until_both_have(cluster, leader, up));
+    cluster_node_run(cluster, down);
+    WAIT_UNTIL(has_fetched(cluster, down));
+    assert_true(http_metric(cluster_address(cluster, down), "tierkv_tiers_hints_received_total") >
+                0);
+    assert_true(http_metric(cluster_address(cluster, leader), "tierkv_tiers_hints_sent_total") +
+                    http_metric(cluster_address(cluster, up), "tierkv_tiers_hints_sent_total") >
+                0);
+    assert_int_equal(figure(cluster, down, "hits_cold"), 0);
+    cluster_node_kill(cluster, leader);
+    assert_true(part_read(cluster, up, USED_PART) <= PART_KEYS / 10);
+    assert_true(part_read(cluster, down, USED_PART) <= PART_KEYS / 10);
+    cluster_kill(cluster);
+    cluster_stop(cluster);
+}
+
+static bool has_heat_file(const struct cluster *cluster)
+{
+    char pattern[TEMP_FOLDER_PATH_BYTES + 64];
+    glob_t found;
+    snprintf(pattern, sizeof(pattern), "%s/state/*/warm/heat", cluster_directory(cluster, 0));
+    const bool has = glob(pattern, 0, NULL, &found) == 0;
+    globfree(&found);
+    return has;
+}
+
+static void heat_outlives_a_kill(void **state)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){FLAGS, NULL});
+    WAIT_UNTIL(has_heat_file(cluster));
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    cluster_wait_logged(cluster, 0, "heat_taken", 1);
+    cluster_stop(cluster);
+}
+
+static void kept_await(const struct cluster *cluster, size_t node, uint64_t keys)
+{
+    WAIT_UNTIL(figure(cluster, node, "fetched_keys") > 0 &&
+               figure(cluster, node, "keep_warm_keys") == keys &&
+               figure(cluster, node, "keep_warm_cold_keys") == 0);
+}
+
+static void keep_warm_holds_after_a_restore_and_a_state_transfer(void **state)
+{
+    char flag[TEMP_FOLDER_PATH_BYTES + 64];
+    struct cluster *cluster = cluster_start(1, (const char *const[]){FLAGS, NULL});
+    parts_write(cluster, 1);
+    TIERKV(0, "", cluster, "backup", file);
+    cluster_stop(cluster);
+
+    cluster = cluster_new(2, (const char *const[]){FLAGS, NULL});
+    snprintf(flag, sizeof(flag), "--restore=%s", file);
+    cluster_node_flag(cluster, 0, flag);
+    cluster_node_flag(cluster, 0, "--keep-warm=part 30/,part%2031/");
+    cluster_node_run(cluster, 0);
+    kept_await(cluster, 0, 2 * PART_KEYS);
+    assert_int_equal(part_read(cluster, 0, 30) + part_read(cluster, 0, 31), 0);
+    assert_true(http_says(cluster_address(cluster, 0), "/tiers", 200, "\"over_budget\": false"));
+
+    cluster_node_flag(cluster, 1, "--keep-warm=part 0,part 1,part 2,part 4");
+    cluster_node_run(cluster, 1);
+    kept_await(cluster, 1, 40 * PART_KEYS);
+    assert_int_equal(part_read(cluster, 1, 15), 0);
+    cluster_wait_logged(cluster, 1, "keep_warm_over_budget", 1);
+    assert_true(http_says(cluster_address(cluster, 1), "/tiers", 200, "alone exceed warm-bytes"));
+    assert_int_equal(http_metric(cluster_address(cluster, 1), "tierkv_tiers_keep_warm_over_budget"),
+                     1);
+    cluster_kill(cluster);
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(followers_have_the_keys_in_use_even_one_that_was_down),
+        TEST(heat_outlives_a_kill),
+        TEST(keep_warm_holds_after_a_restore_and_a_state_transfer),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
