@@ -119,11 +119,12 @@ class ReportTest(unittest.TestCase):
         results = self.measure("simulate", "--generate", SCAN, "--rounds", "3")
         self.assertEqual(self.figures(), ["Miss ratio by objects", "Misses compared with lru",
                                           "Miss ratio by bytes", "Miss ratio over the course of the trace"])
-        policies = {result["policy"] for result in results["results"]}
+        policies = {result["policy"] for result in results["results"]} | {"belady"}
         self.assertCountEqual(self.texts("#figure-1 .wide .name"), policies)
         self.assertEqual(len(self.texts("#figure-1 .wide .band")), len(policies))
+        points = results["results"] + results["belady"]
         self.assertCountEqual([title.split()[0] for title in self.texts("#figure-1 .wide .mark title")],
-                              [f"{result['miss_ratio'] * 100:.2f}" for result in results["results"]])
+                              [f"{result['miss_ratio'] * 100:.2f}" for result in points])
         looks = self.browser.evaluate("""[...document.querySelectorAll('#figure-1 .wide .line')].map((line) =>
             getComputedStyle(line.querySelector('.curve')).strokeDasharray +
             line.querySelector('.key').getAttribute('d').replace(/^[^m]*/, ''))""")
@@ -151,8 +152,22 @@ class ReportTest(unittest.TestCase):
     def test_one_capacity_gives_bars(self) -> None:
         self.measure("simulate", "--generate", SCAN, "--capacities", "100", "--policies", "lru,sieve")
         self.assertEqual(self.figures()[0], "Miss ratio by objects at a capacity of 100 objects")
-        self.assertEqual(len(self.texts("#figure-1 .wide .bar")), 2)
+        self.assertEqual(len(self.texts("#figure-1 .wide .bar")), 3)
+        self.assertEqual(self.texts("#figure-1 .wide .name"), ["lru", "sieve", "belady"])
         self.assert_layout()
+
+    def test_tiers_divides_the_reads_of_each_row(self) -> None:
+        results = json.loads(self.show("tiers", "--generate", "zipf:keys=1000,requests=4000", "--format",
+                                       "json", "--value-bytes", "4000", "--warm-bytes", "2MiB"))
+        self.assertEqual(self.figures(), ["Reads by tier", "Work of the disks"])
+        self.assertEqual(self.texts("#figure-1 .wide .name"), [row["placement"] for row in results["rows"]])
+        self.assertEqual([title.split()[2] for title in self.texts("#figure-1 .wide rect.cold title")],
+                         [f"{row['cold_share'] * 100:.2f}" for row in results["rows"]])
+        self.assert_layout()
+        self.assert_screenshot("dark", NARROW)
+        for number in (0.0, 1e30, None):
+            self.draw(samples.with_numbers(results, number))
+            self.assert_layout()
 
     def test_run_compares_policies_in_rounds(self) -> None:
         self.measure(*RUN, "--policy", "lru,sieve", "--rounds", "2", "--interval", "0.01")
