@@ -80,7 +80,8 @@ static void draw_stack(struct page *page, const json_t *row, const struct axis *
             text_format(title, sizeof(title), "%s: %s", columns[tier].title,
                         number_text(share, NUMBER_SHARE).text);
             fprintf(page->out,
-                    "<rect class=\"swatch %s\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"18\">",
+                    "<rect class=\"area swatch %s\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" "
+                    "height=\"18\">",
                     tier_classes[tier], left, y - 9, axis_position(axis, sum) - left);
             html_element(page, "title", title);
             fputs("</rect>\n", page->out);
