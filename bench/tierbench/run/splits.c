@@ -23,7 +23,7 @@
 #define MEMORY_FACTOR_MAX 2.5
 #define BISECTIONS        20
 
-/* SSD for each byte of a value. LMDB gives a value of half a page a whole one. */
+/* SSD for each stored byte of a value. LMDB gives a value of half a page a whole one. */
 #define SSD_PER_BYTE_MAX 2.1
 
 struct model {
@@ -93,32 +93,22 @@ static bool set_latencies(struct model *model, const struct latency *latencies,
     return true;
 }
 
-/* Returns the bytes of the values in the warm tier. */
-static double warm_value_bytes(double data_bytes, const struct tiers_stats *stats)
-{
-    if (stats->warm_keys == 0) {
-        return data_bytes;
-    }
-    double cold_mean = stats->demoted_keys > 0
-                           ? (double)stats->demoted_bytes / (double)stats->demoted_keys
-                           : data_bytes / (double)stats->warm_keys;
-    return fmax(data_bytes - cold_mean * (double)stats->cold_keys, 0);
-}
-
 static void set_space(struct model *model, const struct tiers_cost_tiers *prices,
-                      const struct tiers_stats *stats, double value_bytes)
+                      const struct tiers_stats *stats)
 {
     struct tiers_cost_input *input = &model->input;
-    double used_bytes = (double)stats->warm_used_bytes;
-    double per_byte =
-        value_bytes > 0 ? (used_bytes - input->index_bytes) / value_bytes : SSD_PER_BYTE_MAX;
+    double used_bytes = (double)stats->warm_used_bytes, stored = (double)stats->warm_stored_bytes;
+    double per_stored = stored > 0 ? (used_bytes - input->index_bytes) / stored : SSD_PER_BYTE_MAX;
+    double compression = stored > 0 ? stored / (double)stats->warm_value_bytes : 1;
 
-    per_byte = fmin(fmax(per_byte, 1), SSD_PER_BYTE_MAX);
+    per_stored = fmin(fmax(per_stored, 1), SSD_PER_BYTE_MAX);
+    double per_byte = per_stored * compression;
     /* What the values do not explain belongs to the index. */
-    input->index_bytes = fmax(input->index_bytes, used_bytes - per_byte * value_bytes) / per_byte;
+    input->index_bytes = fmax(input->index_bytes, used_bytes - per_stored * stored) / per_byte;
     model->ssd_per_byte = per_byte / WARM_FILL;
-    model->disk_per_byte = DISK_PER_LIVE * (1 + RECORD_EXTRA_BYTES * (double)stats->warm_keys /
-                                                    fmax(input->data_bytes, 1));
+    model->disk_per_byte =
+        DISK_PER_LIVE *
+        (compression + RECORD_EXTRA_BYTES * (double)stats->warm_keys / fmax(input->data_bytes, 1));
     input->prices.memory = prices->memory;
     input->prices.ssd = prices->ssd * model->ssd_per_byte;
     input->prices.hdd = model->cold ? prices->hdd * model->disk_per_byte : input->prices.ssd;
@@ -193,10 +183,10 @@ static bool fit(struct model *model, const struct run_options *options,
     /* Memory beyond the size of all data stays unused. */
     double hot_bytes = fmin((double)options->hot_bytes,
                             fmax(model->input.memory_bytes, model->input.hot_bytes_min));
-    double value_bytes = warm_value_bytes(model->input.data_bytes, stats);
+    double value_bytes = (double)stats->warm_value_bytes;
     struct tiers_cost_split best, predicted = {0};
 
-    set_space(model, &options->prices_each, stats, value_bytes);
+    set_space(model, &options->prices_each, stats);
     fit_memory(model, hot_bytes, share_of(latencies, TIERS_TIER_HOT));
     if (!first->modelled || tiers_cost_of(&model->input, hot_bytes, value_bytes, &best) != 0) {
         model->unknown = "The load could not be simulated with other sizes of memory.";

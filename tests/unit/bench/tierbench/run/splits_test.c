@@ -17,6 +17,7 @@ struct trial {
     uint64_t keys;
     uint64_t second_cold_us; /* If not 0, a second round has this latency */
     uint64_t stalls;         /* Further hot reads, which take 100 ms each */
+    bool compressed;         /* To a quarter */
 };
 
 static const struct trial settled = {.latencies_us = {1, 20, 5000},
@@ -37,6 +38,8 @@ static void add_round(struct run_outcome *outcome, const struct trial *trial)
     result->sample_share = trial->sample_share;
     result->after.warm_keys = trial->keys;
     result->after.cold_keys = trial->keys / 5 * 4;
+    result->after.warm_value_bytes = 200000000;
+    result->after.warm_stored_bytes = 200000000 / (trial->compressed ? 4 : 1);
     result->after.warm_used_bytes = trial->warm_used_bytes;
     result->model =
         (struct tiers_cost_input){.memory_bytes = 1e9,
@@ -178,6 +181,18 @@ static void the_ssd_has_room_for_pages_and_the_disk_for_dead_records(void **stat
         1e-6);
 }
 
+static void compressed_values_need_less_of_both_disks(void **state)
+{
+    struct trial trial = settled;
+
+    trial.compressed = true;
+    trial.warm_used_bytes /= 4;
+    struct tiers_cost_split split = splits_after(trial).cheapest;
+    split.cold_bytes -= RUN_SEGMENT_BYTES;
+    assert_true(split.warm_bytes > 2e7 && split.cold_bytes > 2e7);
+    assert_float_equal((split.warm_bytes * 15 / 16 + split.cold_bytes / 2) / 1e9, 0.25, 1e-4);
+}
+
 static void a_warm_tier_that_has_not_settled_needs_more_ssd_and_is_told(void **state)
 {
     struct run_splits good = splits_after(settled);
@@ -272,6 +287,7 @@ int main(void)
         cmocka_unit_test(reads_that_lost_their_processor_do_not_make_memory_slow),
         cmocka_unit_test(reads_from_memory_alone_give_no_splits),
         cmocka_unit_test(the_ssd_has_room_for_pages_and_the_disk_for_dead_records),
+        cmocka_unit_test(compressed_values_need_less_of_both_disks),
         cmocka_unit_test(a_warm_tier_that_has_not_settled_needs_more_ssd_and_is_told),
         cmocka_unit_test(the_advice_on_a_sample_is_for_all_keys_but_its_check_is_not),
         cmocka_unit_test(rounds_give_the_range_of_the_split),
