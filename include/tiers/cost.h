@@ -9,7 +9,8 @@
  * Between two points the curves are straight lines. The index with all keys always stays on the
  * SSD.
  *
- *   cost    = memory price * hot + SSD price * (warm + index) + HDD price * (data - warm)
+ *   cost    = memory price * hot + SSD price * (warm + index) + HDD price * cold
+ *   cold    = (data - warm) * hdd_bytes_per_byte
  *   latency = mean or quantile of the three latencies, weighted by the shares of reads
  *
  * Costs are per month, in the currency of the prices. 1 GB is 10^9 bytes.
@@ -55,10 +56,11 @@ struct tiers_cost_input {
     double quantile;      /* 0: the target is for the mean; else for this quantile, below 1 */
     double hot_bytes_min; /* Smallest hot tier to consider */
     double memory_bytes;  /* Memory that all data would take, overhead included */
-    double data_bytes;    /* Disk space that all values take */
+    double data_bytes;    /* SSD space that all values would take */
     double index_bytes;   /* SSD space that keys and metadata take in any case */
     struct tiers_cost_curve hot_curve;   /* Ends at (memory_bytes, 1), which need not be given */
     struct tiers_cost_curve value_curve; /* Ends at (data_bytes, 1), which need not be given */
+    double hdd_bytes_per_byte; /* HDD space for values that take a byte of the SSD. 0: 1 */
 };
 
 struct tiers_cost_split {
@@ -95,8 +97,9 @@ struct tiers_cost_measured {
 };
 
 /* Fills in the sizes and curves from a running engine. Prices, latencies, target and quantile stay
- * as they are. Sizes on disk are those after compression; the size of the index is an estimate. Any
- * thread. Returns 0, or TIERS_NOT_FOUND if nothing was read yet or the engine keeps no curves. */
+ * as they are. A value counts as each tier would hold it: plain in memory, and compressed on the
+ * disks. Sizes on the SSD are parts of the option warm_bytes, with the free space in its pages.
+ * Any thread. Returns 0, or TIERS_NOT_FOUND if nothing was read yet or the engine keeps no curves. */
 int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
                        struct tiers_cost_measured *ret_measured);
 

@@ -72,7 +72,8 @@ static bool input_valid(const struct tiers_cost_input *input)
            figure_valid(input->quantile) && input->quantile < 1 &&
            figure_valid(input->hot_bytes_min) && figure_valid(input->memory_bytes) &&
            figure_valid(input->data_bytes) && figure_valid(input->index_bytes) &&
-           curve_valid(&input->hot_curve) && curve_valid(&input->value_curve);
+           figure_valid(input->hdd_bytes_per_byte) && curve_valid(&input->hot_curve) &&
+           curve_valid(&input->value_curve);
 }
 
 static void line_make(const struct tiers_cost_curve *curve, double bytes_all, struct line *ret_line)
@@ -132,7 +133,8 @@ static void split_judge(const struct problem *problem, double hot_bytes, double 
     struct tiers_cost_split split = {
         .hot_bytes = hot_bytes,
         .warm_bytes = warm_bytes,
-        .cold_bytes = input->data_bytes - warm_bytes,
+        .cold_bytes = (input->data_bytes - warm_bytes) *
+                      (input->hdd_bytes_per_byte > 0 ? input->hdd_bytes_per_byte : 1),
         .share_hot = hot,
         .share_warm = upper - hot,
         .share_cold = 1 - upper,
