@@ -113,9 +113,9 @@ static void heat_travels_along(void **state)
     assert_int_equal(heat_estimate(copy->to->tiers->heat, 12345),
                      heat_estimate(copy->from->tiers->heat, 12345));
     assert_true(heat_estimate(copy->to->tiers->heat, 12345) >= 4);
-    /* Once: what it is worth at a later start nobody knows. */
     fixture_reopen(copy->to, false);
-    assert_int_equal(heat_estimate(copy->to->tiers->heat, 12345), 0);
+    assert_int_equal(heat_estimate(copy->to->tiers->heat, 12345),
+                     heat_estimate(copy->from->tiers->heat, 12345));
 }
 
 static void a_copy_that_was_interrupted_goes_on_anywhere(void **state)
