@@ -58,7 +58,10 @@ struct tiers_range {
  * count as an access, and moves no value. 0; TIERS_BUSY: too many reads are in progress;
  * TIERS_INVALID; TIERS_NO_MEMORY. */
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
-/* Cancels it: `done` will not run, and `range` may be freed after the call. */
+/* The same for a page that must not wait for the cold disk, nor behind pages that do. If only that disk
+ * has one of its values, `done` gets TIERS_PENDING and no rows: ask again with tiers_reader_range. */
+int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range);
+/* Cancels either: `done` will not run, and `range` may be freed after the call. */
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range);
 
 #ifdef __cplusplus

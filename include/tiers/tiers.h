@@ -197,7 +197,9 @@ struct tiers_options {
     /* Unflushed bytes above which tiers_apply_ready is false. 0: half of hot_bytes */
     uint64_t dirty_bytes_max;
     uint32_t flush_interval_ms; /* A flush begins when a write has waited this long. 0: 1000 */
-    uint32_t read_depth_max;    /* Reads in progress per tiers_reader. 0: 64. At most 4096 */
+    /* Reads in progress per tiers_reader: this many from the SSD, and as many from the cold disk.
+     * 0: 64. At most 4096 */
+    uint32_t read_depth_max;
     /* Threads that look up keys in the warm tier when its pages are not in memory. All readers
      * share them, and the engine starts them when it needs them. 0: 32. At most 256. */
     uint32_t warm_reader_threads;
@@ -416,10 +418,10 @@ struct tiers_read {
  *   TIERS_PENDING     `read->done` will run inside a later tiers_reader_complete of this reader
  *   TIERS_BUSY        try again after another read has completed, or at once if none is in progress
  *
- * TIERS_BUSY has one of these causes: read_depth_max reads are in progress; the cold values of all
- * readers take an eighth of hot_bytes, or 8 MiB if that is more; or the record was moved again and
- * again during the look-up. `done` may get this status too. Other errors have the meaning of their
- * message. */
+ * TIERS_BUSY has one of these causes: read_depth_max reads of the same disk are in progress; the
+ * cold values of all readers take an eighth of hot_bytes, or 8 MiB if that is more; or the record was
+ * moved again and again during the look-up. `done` may get this status too. Other errors have the
+ * meaning of their message. */
 int tiers_reader_get(struct tiers_reader *reader, enum tiers_space space, const void *key,
                      size_t key_len, struct tiers_read *read,
                      const struct tiers_record **ret_record);
@@ -433,7 +435,7 @@ void tiers_reader_complete(struct tiers_reader *reader);
 void tiers_reader_cancel(struct tiers_reader *reader, struct tiers_read *read);
 
 /* The tier that answered the last successful read of this reader. Ask right after tiers_reader_get
- * has returned 0, or inside `done` with status 0. */
+ * has returned 0, or inside `done` with status 0. After TIERS_BUSY: the tier that had no room. */
 enum tiers_tier { TIERS_TIER_HOT, TIERS_TIER_WARM, TIERS_TIER_COLD };
 enum tiers_tier tiers_reader_tier(const struct tiers_reader *reader);
 

@@ -114,7 +114,7 @@ static int page_get(struct tiers *tiers, const struct page_query *query, struct 
     int error = warm_read_open(tiers->warm, &snapshot);
 
     if (error == 0) {
-        error = page_fill(tiers, snapshot, query, &cancelled, page);
+        error = page_fill(snapshot, query, &cancelled, page);
         warm_read_close(snapshot);
     }
     for (size_t i = 0; i < page->n_cold && error == 0; i++) {
@@ -136,7 +136,9 @@ static void page_read(struct sim_call *run)
     /* After a loss, a range with a limit ends with its first page. */
     const bool is_cut = run->keys_max > 0 && run->keys_max < range->keys_max &&
                         (run->call.losses == 0 || run->call.fetch.bytes_enough == 0);
-    struct page_query query = {.space = range->space,
+    struct page_query query = {.tiers = run->call.tiers,
+                               .reads_cold = true,
+                               .space = range->space,
                                .keys_max = is_cut ? run->keys_max : range->keys_max,
                                .bytes_max = range->bytes_max,
                                .values = range->values,

@@ -217,6 +217,9 @@ void cold_reader_close(struct cold_reader *reader);
 int cold_reader_submit(struct cold_reader *reader, const struct cold_location *location,
                        enum tiers_space space, const void *key, size_t key_len,
                        uint64_t mod_revision, cold_read_done done, void *owner);
+/* Submits start no read until the next flush, which the caller owes. So neighbours that are submitted
+ * one by one become one read. */
+void cold_reader_hold(struct cold_reader *reader);
 /* Sends queued requests to the disk, as many as read_depth allows, with one system call. Use it
  * after several submits; otherwise they wait for the next completed read. */
 void cold_reader_flush(struct cold_reader *reader);

@@ -33,13 +33,7 @@ static int places_compare(const void *a, const void *b)
 {
     const struct cold_request *left = *(struct cold_request *const *)a;
     const struct cold_request *right = *(struct cold_request *const *)b;
-    if (left->location.segment != right->location.segment) {
-        return left->location.segment < right->location.segment ? -1 : 1;
-    }
-    if (left->location.offset != right->location.offset) {
-        return left->location.offset < right->location.offset ? -1 : 1;
-    }
-    return 0;
+    return cold_location_compare(&left->location, &right->location);
 }
 
 static void sweep_begin(struct cold_read_queue *queue)

@@ -19,6 +19,8 @@
 /* Records with a gap up to this size are read together: a disk passes over the gap sooner than it
  * starts another command. */
 #define COLD_READ_GAP_BYTES (16u << 10)
+/* Limit for neighbours that are read together. */
+#define COLD_READ_MERGED_BYTES_MAX (256u << 10)
 
 /* A request for one record. */
 struct cold_request {
@@ -47,6 +49,16 @@ struct cold_read_queue {
     size_t n_gathering;
     size_t capacity; /* Of each set */
 };
+
+/* The order of places, as for qsort. */
+static inline int cold_location_compare(const struct cold_location *a,
+                                        const struct cold_location *b)
+{
+    if (a->segment != b->segment) {
+        return a->segment < b->segment ? -1 : 1;
+    }
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
 
 /* 0 or TIERS_NO_MEMORY. */
 int cold_read_queue_open(struct cold_read_queue *queue, size_t capacity);

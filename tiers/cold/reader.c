@@ -26,9 +26,6 @@
 /* Each fetch keeps a buffer of this size. A larger record gets its own. */
 #define FETCH_BYTES (16u << 10)
 
-/* Limit for neighbours that are read together. */
-#define MERGED_BYTES_MAX (256u << 10)
-
 /* With fewer fetches under way a request starts at once. */
 #define EAGER_FETCHES 4
 
@@ -59,6 +56,7 @@ struct cold_reader {
     size_t n_requests; /* Queued and under way */
     unsigned finished; /* Requests ever finished; may wrap */
     bool delivering;   /* Inside `done` */
+    bool held;         /* See cold_reader_hold */
     bool closing;
 
     unsigned char *memory; /* FETCH_BYTES of each fetch */
@@ -347,10 +345,17 @@ static void fetch_take(struct fetch *fetch, struct cold_request *requests)
     }
 }
 
+void cold_reader_hold(struct cold_reader *reader)
+{
+    reader->held = true;
+}
+
 void cold_reader_flush(struct cold_reader *reader)
 {
+    reader->held = false;
     while (reader->fetches_free != NULL) {
-        struct cold_request *requests = cold_read_queue_take(&reader->queue, MERGED_BYTES_MAX);
+        struct cold_request *requests =
+            cold_read_queue_take(&reader->queue, COLD_READ_MERGED_BYTES_MAX);
         if (requests == NULL) {
             break;
         }
@@ -459,8 +464,9 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
     reader->n_requests++;
     atomic_fetch_add_explicit(&reader->cold->read_bytes, request->length, memory_order_relaxed);
     cold_read_queue_add(&reader->queue, request);
-    if (!reader->delivering && (reader->n_fetches_busy < EAGER_FETCHES ||
-                                cold_read_queue_count(&reader->queue) >= BATCH_REQUESTS)) {
+    if (!reader->delivering && !reader->held &&
+        (reader->n_fetches_busy < EAGER_FETCHES ||
+         cold_read_queue_count(&reader->queue) >= BATCH_REQUESTS)) {
         cold_reader_flush(reader);
     }
     return 0;

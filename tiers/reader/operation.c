@@ -6,7 +6,9 @@
  * the pool returns a pointer into the cold tier, the operation goes on to the cold reader. If
  * compaction moved the record before it was read (TIERS_STALE), the look-up starts again from hot.
  *
- * Failures: TIERS_BUSY if no operation is free. Errors of the tiers are passed on. */
+ * Each of the two disks has its own limit on operations, so that a slow one refuses only its own reads.
+ *
+ * Failures: TIERS_BUSY at such a limit. Errors of the tiers are passed on. */
 #include "reader/private.h"
 
 #include <assert.h>
@@ -16,25 +18,60 @@
 /* Compaction seldom moves a record. Even two moves during one read are unusual. */
 #define ATTEMPTS_MAX 8
 
-int reader_operations_make(struct tiers_reader *reader, size_t n)
+/* One more than both limits: an operation is taken before its limit is checked. */
+static size_t operations_max(const struct tiers_reader *reader)
+{
+    return 2 * (size_t)reader->tiers->options.read_depth_max + 1;
+}
+
+int reader_operations_make(struct tiers_reader *reader)
 {
     reader->completed_tail = &reader->completed;
-    reader->operations = calloc(n, sizeof(*reader->operations));
-    if (reader->operations == NULL) {
-        return TIERS_NO_MEMORY;
+    reader->operations = calloc(operations_max(reader), sizeof(*reader->operations));
+    return reader->operations == NULL ? TIERS_NO_MEMORY : 0;
+}
+
+static struct operation *operation_take(struct tiers_reader *reader)
+{
+    struct operation *operation = reader->free;
+    if (operation != NULL) {
+        reader->free = operation->next;
+    } else {
+        assert(reader->n_used < operations_max(reader));
+        operation = &reader->operations[reader->n_used++];
+        operation->reader = reader;
     }
-    for (size_t i = 0; i < n; i++) {
-        reader->operations[i].reader = reader;
-        reader->operations[i].next = reader->free;
-        reader->free = &reader->operations[i];
+    return operation;
+}
+
+static void place_leave(struct operation *operation)
+{
+    if (operation->n_taken != NULL) {
+        --*operation->n_taken;
+        operation->n_taken = NULL;
     }
-    return 0;
+}
+
+/* Counts the operation at the disk of that stage. False: the disk has no room for it. */
+static bool place_take(struct operation *operation, enum stage stage)
+{
+    struct tiers_reader *reader = operation->reader;
+    size_t *n_taken = stage == STAGE_WARM ? &reader->n_warm : &reader->n_cold;
+    place_leave(operation);
+    reader->tier = stage == STAGE_WARM ? TIERS_TIER_WARM : TIERS_TIER_COLD;
+    if (*n_taken == reader->tiers->options.read_depth_max) {
+        return false;
+    }
+    ++*n_taken;
+    operation->n_taken = n_taken;
+    return true;
 }
 
 static void operation_free(struct operation *operation)
 {
     struct tiers_reader *reader = operation->reader;
     assert(operation->record == NULL);
+    place_leave(operation);
     operation->read = NULL;
     operation->next = reader->free;
     reader->free = operation;
@@ -115,14 +152,16 @@ static int prepare_submit(struct operation *operation)
     struct tiers_reader *reader = operation->reader;
     operation->stage = STAGE_PREPARE;
     operation->job = (struct reader_job){
-        .inbox = &reader->inbox, .run = prepare_run, .returned = warm_returned, .is_long = true};
+        .inbox = &reader->inbox, .run = prepare_run, .returned = warm_returned, .is_cold = true};
     return reader_pool_submit(reader->tiers->reader_pool, &operation->job) ? 0 : TIERS_BUSY;
 }
 
 static int stage_submit(struct operation *operation, enum stage stage)
 {
     int error = 0;
-    if (stage == STAGE_WARM) {
+    if (!place_take(operation, stage)) {
+        error = TIERS_BUSY;
+    } else if (stage == STAGE_WARM) {
         error = warm_submit(operation);
     } else if (operation->may_wait || cold_segment_is_prepared(operation->reader->tiers->cold,
                                                                operation->item.location.segment)) {
@@ -153,11 +192,7 @@ int reader_operation_begin(struct tiers_reader *reader, const struct query *quer
                            const struct warm_item *item, bool may_wait, struct tiers_read *read,
                            const struct tiers_record **ret_record)
 {
-    struct operation *operation = reader->free;
-    if (operation == NULL) {
-        return TIERS_BUSY;
-    }
-    reader->free = operation->next;
+    struct operation *operation = operation_take(reader);
     memcpy(operation->key, query->key, query->key_len);
     operation->query = *query;
     operation->query.key = operation->key;
@@ -193,6 +228,7 @@ static int operation_advance(struct operation *operation, const struct tiers_rec
             return status;
         }
     } else if (operation->stage == STAGE_PREPARE) {
+        reader->tier = TIERS_TIER_COLD;
         status = status == 0 ? cold_submit(operation) : status;
         if (status == 0) {
             return TIERS_PENDING;

@@ -135,6 +135,24 @@ static int inline_put(struct page *page, const struct page_query *query,
     return error ? error : page_value_put(page, query, cold, cold->value, item->value_len);
 }
 
+/* Copies a cold value from the hot tier. False: that version is not there. */
+static bool hot_copy(struct tiers *tiers, enum tiers_space space, struct tiers_row *row,
+                     const struct page_cold *cold)
+{
+    const struct tiers_record *record = NULL;
+    const enum hot_found found =
+        hot_peek(tiers->hot, record_key_hash(space, row->key, row->key_len), space, row->key,
+                 row->key_len, &record);
+    if (found == HOT_HIT && tiers_record_digest(record) == cold->digest &&
+        record->value_len == row->value_len) {
+        row->value = memcpy(cold->value, tiers_record_value(record), row->value_len);
+    }
+    if (found != HOT_MISS) {
+        tiers_record_release(record);
+    }
+    return row->value != NULL;
+}
+
 /* Copies a value, or remembers where it lies. `room` is memory for it. */
 static int value_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
                      const struct row *found, const void *value, unsigned char *room)
@@ -151,6 +169,12 @@ static int value_add(struct page *page, const struct page_query *query, struct w
                              .location = found->item.location};
     if (!found->item.cold) {
         return inline_put(page, query, &cold, snapshot, &found->item);
+    }
+    if (hot_copy(query->tiers, query->space, row, &cold)) {
+        return 0;
+    }
+    if (!query->reads_cold) {
+        return TIERS_PENDING;
     }
     if (cold_reserve(page) != 0) {
         return TIERS_NO_MEMORY;
@@ -223,12 +247,12 @@ static int state_begin(struct tiers *tiers, struct warm_read *snapshot,
     return error;
 }
 
-int page_fill(struct tiers *tiers, struct warm_read *snapshot, const struct page_query *query,
+int page_fill(struct warm_read *snapshot, const struct page_query *query,
               const atomic_bool *cancelled, struct page *page)
 {
     struct dirty_view *view = NULL;
     struct rows rows;
-    int error = state_begin(tiers, snapshot, &view, &page->position);
+    int error = state_begin(query->tiers, snapshot, &view, &page->position);
     if (error) {
         return error;
     }

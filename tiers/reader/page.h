@@ -1,7 +1,7 @@
 /* Fills a page of a range: see struct tiers_range. Runs on a thread of the pool, which may wait for
  * the SSD.
  *
- * The page copies all keys, and the values that lie in memory or in the warm index. For cold values
+ * The page copies all keys, and the values that lie in memory or in the warm index. For the others
  * it reserves memory; the reader reads them.
  */
 #ifndef TIERS_READER_PAGE_H
@@ -11,10 +11,13 @@
 
 /* What is asked for, with keys of its own. */
 struct page_query {
+    struct tiers *tiers;
     enum tiers_space space;
     size_t keys_max;
     size_t bytes_max;
     bool values;
+    bool
+        reads_cold; /* Otherwise a value that only the cold disk has ends the page: TIERS_PENDING */
     size_t from_len;
     size_t to_len;
     unsigned char from[TIERS_KEY_BYTES_MAX];
@@ -28,6 +31,7 @@ struct page_cold {
     struct cold_location location;
     unsigned char *value; /* Memory for it; the row gets it later */
     void *owner;          /* For the reader */
+    bool begins_run;      /* The same */
 };
 
 struct page_memory;
@@ -52,7 +56,7 @@ void page_clear(struct page *page);
 /* Fills an empty page with the state after the last complete group. Ends early if *cancelled
  * becomes true. The snapshot has not begun. TIERS_STOPPED, TIERS_CORRUPT, TIERS_IO,
  * TIERS_NO_MEMORY. */
-int page_fill(struct tiers *tiers, struct warm_read *snapshot, const struct page_query *query,
+int page_fill(struct warm_read *snapshot, const struct page_query *query,
               const atomic_bool *cancelled, struct page *page);
 
 /* Looks up again where the page's cold values lie, since compaction has moved some. Takes those that

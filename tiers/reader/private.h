@@ -29,7 +29,8 @@ struct operation {
     struct query query; /* Its key points to `key` below */
     struct warm_item item;
     enum stage stage;
-    bool may_wait; /* The caller blocks anyway, so the look-up may wait for a disk */
+    size_t *n_taken; /* The reader's n_warm or n_cold, in which it counts; NULL: in neither */
+    bool may_wait;   /* The caller blocks anyway, so the look-up may wait for a disk */
     unsigned attempts;
     int status;
     struct tiers_record *record;
@@ -54,10 +55,13 @@ struct tiers_reader {
     unsigned n_heat_hits;
     uint64_t heat_hits[READER_HEAT_HITS]; /* Key hashes of selected hits that are not counted yet */
     unsigned residency_turn;
-    enum tiers_tier tier; /* The tier that answered last */
+    enum tiers_tier tier; /* The tier that answered last, or had no room */
     struct reader_inbox inbox;
     struct operation *operations;
     struct operation *free;
+    size_t n_used; /* Operations beyond this number were never touched */
+    /* Operations that wait for the SSD, and for the cold disk. Each has read_depth_max of them */
+    size_t n_warm, n_cold;
     struct operation *completed; /* Oldest first */
     struct operation **completed_tail;
     struct reader_ranges ranges;
@@ -108,7 +112,7 @@ int reader_record_make(const struct query *query, const struct warm_item *item, 
 
 /* ---- reader/operation.c ---- */
 
-int reader_operations_make(struct tiers_reader *reader, size_t n);
+int reader_operations_make(struct tiers_reader *reader);
 /* Waits for all operations in progress, without answering them. */
 void reader_operations_close(struct tiers_reader *reader);
 

@@ -1,7 +1,7 @@
 /* Ordered listings: see tiers_reader_range.
  *
- * The happy path: a thread of the pool fills the page (reader/page.c). Back on the reader's thread
- * its cold values are read, several at a time. Then the page is answered.
+ * The happy path: a thread of the pool fills the page (reader/page.c). It sorts the cold values by
+ * place. The reader's thread reads them in that order, neighbours together. Then the page is answered.
  *
  * Compaction may move a cold record before it is read. A thread of the pool then looks for its new
  * place. If the key has changed meanwhile, that version is gone, and the whole page is filled anew,
@@ -11,6 +11,8 @@
  * again. Errors of the tiers are passed on. Damage is reported to the mover. */
 #include "reader/private.h"
 
+#include "cold/header.h"
+#include "cold/read_queue.h"
 #include "mover/mover.h"
 #include "reader/page.h"
 
@@ -19,8 +21,10 @@
 #include <string.h>
 
 #define KEYS_MAX 10000
-/* Pages in progress per reader. */
+/* Pages in progress per reader: this many that may wait for the cold disk, and as many others. */
 #define RANGES_MAX 16
+/* Disk reads of all pages that are under way together. The read of a single key may wait for them. */
+#define RUNS_MAX 32
 /* Limit for the cold records of all pages that are under way together. A single one may exceed
  * it. */
 #define COLD_BYTES_MAX (16u << 20)
@@ -52,6 +56,12 @@ struct range_read {
 
 /* ---- At the pool ---- */
 
+static int places_compare(const void *left, const void *right)
+{
+    const struct page_cold *a = left, *b = right;
+    return cold_location_compare(&a->location, &b->location);
+}
+
 /* On a thread of the pool. */
 static void range_run(struct reader_job *job, struct warm_read *snapshot)
 {
@@ -61,12 +71,16 @@ static void range_run(struct reader_job *job, struct warm_read *snapshot)
     }
     if (read->stage == RANGE_FILL || read->status == TIERS_STALE) {
         page_clear(&read->page);
-        read->status =
-            page_fill(read->reader->tiers, snapshot, &read->query, &read->cancelled, &read->page);
+        read->status = page_fill(snapshot, &read->query, &read->cancelled, &read->page);
+    }
+    struct page_cold *cold = read->page.cold;
+    if (read->status == 0 && read->page.n_cold > 1) {
+        qsort(cold, read->page.n_cold, sizeof(*cold), places_compare);
     }
     for (size_t i = 0; i < read->page.n_cold && read->status == 0; i++) {
-        read->status =
-            cold_segment_prepare(read->reader->tiers->cold, read->page.cold[i].location.segment);
+        if (i == 0 || cold[i].location.segment != cold[i - 1].location.segment) {
+            read->status = cold_segment_prepare(read->query.tiers->cold, cold[i].location.segment);
+        }
     }
 }
 
@@ -83,7 +97,8 @@ static int range_submit(struct range_read *read, enum range_stage stage)
     read->job = (struct reader_job){.inbox = &read->reader->inbox,
                                     .run = range_run,
                                     .returned = range_returned,
-                                    .is_long = true};
+                                    .is_long = true,
+                                    .is_cold = read->query.reads_cold};
     return reader_pool_submit(read->reader->tiers->reader_pool, &read->job) ? 0 : TIERS_BUSY;
 }
 
@@ -96,6 +111,7 @@ static void cold_done(void *owner, int status, const struct cold_item *item)
     struct tiers_reader *reader = read->reader;
     read->n_reading--;
     reader->ranges.n_cold--;
+    reader->ranges.n_runs -= cold->begins_run;
     reader->ranges.cold_bytes -= cold->location.bytes;
     if (status == 0) {
         status = page_value_put(&read->page, &read->query, cold, item->value, item->value_len);
@@ -107,30 +123,61 @@ static void cold_done(void *owner, int status, const struct cold_item *item)
     read->status = read->status != 0 ? read->status : status;
 }
 
-/* Starts as many reads as the limits allow. */
-static void cold_submit(struct range_read *read)
+/* The end of the run that begins with this cold value: its neighbours, which one read covers. */
+static size_t run_end(const struct page *page, size_t first)
+{
+    const struct cold_location *begin = &page->cold[first].location;
+    size_t end = first + 1;
+    for (; end < page->n_cold && end - first < READER_RANGE_DEPTH / 2; end++) {
+        const struct cold_location *last = &page->cold[end - 1].location;
+        const struct cold_location *next = &page->cold[end].location;
+        if (next->segment != begin->segment ||
+            next->offset > last->offset + last->bytes + COLD_READ_GAP_BYTES ||
+            next->offset + next->bytes >
+                cold_align_down(begin->offset) + COLD_READ_MERGED_BYTES_MAX) {
+            break;
+        }
+    }
+    return end;
+}
+
+/* Submits the cold values before `end`. False: the cold reader has no room for all of them. */
+static bool run_submit(struct range_read *read, size_t end)
 {
     struct reader_ranges *ranges = &read->reader->ranges;
-    struct page *page = &read->page;
-    while (read->status == 0 && read->n_submitted < page->n_cold &&
-           ranges->n_cold < READER_RANGE_DEPTH && ranges->cold_bytes < COLD_BYTES_MAX) {
-        struct page_cold *cold = &page->cold[read->n_submitted];
-        const struct tiers_row *row = &page->rows[cold->row];
+    cold_reader_hold(read->reader->cold_reader);
+    for (bool is_first = true; read->status == 0 && read->n_submitted < end; read->n_submitted++) {
+        struct page_cold *cold = &read->page.cold[read->n_submitted];
+        const struct tiers_row *row = &read->page.rows[cold->row];
         cold->owner = read;
+        cold->begins_run = is_first;
         int error =
             cold_reader_submit(read->reader->cold_reader, &cold->location, read->query.space,
                                row->key, row->key_len, row->meta.mod_revision, cold_done, cold);
         if (error == TIERS_BUSY) {
-            return;
+            return false;
         }
         if (error == 0) {
             read->n_reading++;
             ranges->n_cold++;
+            ranges->n_runs += is_first;
             ranges->cold_bytes += cold->location.bytes;
+            is_first = false;
         } else if (error != TIERS_STALE) {
             read->status = error;
         }
-        read->n_submitted++;
+    }
+    return true;
+}
+
+/* Starts as many runs as the limits allow. Any run has room while half of the depth is free. */
+static void cold_submit(struct range_read *read)
+{
+    const struct reader_ranges *ranges = &read->reader->ranges;
+    while (read->status == 0 && read->n_submitted < read->page.n_cold &&
+           ranges->n_cold <= READER_RANGE_DEPTH / 2 && ranges->n_runs < RUNS_MAX &&
+           ranges->cold_bytes < COLD_BYTES_MAX &&
+           run_submit(read, run_end(&read->page, read->n_submitted))) {
     }
 }
 
@@ -189,7 +236,8 @@ static void range_return(struct reader_ranges *ranges, struct range_read *read)
 }
 
 /* NULL: out of memory. */
-static struct range_read *range_new(struct tiers_reader *reader, struct tiers_range *range)
+static struct range_read *range_new(struct tiers_reader *reader, struct tiers_range *range,
+                                    bool reads_cold)
 {
     struct range_read *read = reader->ranges.spare;
     struct page page = {0};
@@ -202,10 +250,12 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
     *read = (struct range_read){.reader = reader,
                                 .range = range,
                                 .page = page,
-                                .query = {.space = range->space,
+                                .query = {.tiers = reader->tiers,
+                                          .space = range->space,
                                           .keys_max = range->keys_max,
                                           .bytes_max = range->bytes_max,
                                           .values = range->values,
+                                          .reads_cold = reads_cold,
                                           .from_len = range->from_len,
                                           .to_len = range->to_len}};
     if (range->from_len > 0) {
@@ -217,17 +267,17 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
     return read;
 }
 
-int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
+static int range_begin(struct tiers_reader *reader, struct tiers_range *range, bool reads_cold)
 {
     if ((range->space != TIERS_SPACE_USER && range->space != TIERS_SPACE_SYSTEM) ||
         range->from_len > TIERS_KEY_BYTES_MAX || range->to_len > TIERS_KEY_BYTES_MAX ||
         range->keys_max < 1 || range->keys_max > KEYS_MAX || range->done == NULL) {
         return TIERS_INVALID;
     }
-    if (reader->ranges.n == RANGES_MAX) {
+    if (reader->ranges.n[reads_cold] == RANGES_MAX) {
         return TIERS_BUSY;
     }
-    struct range_read *read = range_new(reader, range);
+    struct range_read *read = range_new(reader, range, reads_cold);
     if (read == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -236,11 +286,24 @@ int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
         range_return(&reader->ranges, read);
         return error;
     }
-    read->next = reader->ranges.first;
-    reader->ranges.first = read;
-    reader->ranges.n++;
+    struct range_read **last = &reader->ranges.first;
+    while (*last != NULL) {
+        last = &(*last)->next;
+    }
+    *last = read;
+    reader->ranges.n[reads_cold]++;
     range->operation_ = read;
     return 0;
+}
+
+int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
+{
+    return range_begin(reader, range, range->values);
+}
+
+int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range)
+{
+    return range_begin(reader, range, false);
 }
 
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range)
@@ -262,7 +325,7 @@ static struct range_read *range_take(struct reader_ranges *ranges)
         }
         if (read->stage == RANGE_DONE) {
             *at = read->next;
-            ranges->n--;
+            ranges->n[read->query.reads_cold]--;
             return read;
         }
     }

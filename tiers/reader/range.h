@@ -7,15 +7,16 @@
 
 /* Cold values that a reader reads for its pages at a time. They do not count against
  * read_depth_max. */
-#define READER_RANGE_DEPTH 32
+#define READER_RANGE_DEPTH 512
 
 struct range_read;
 
 struct reader_ranges {
-    struct range_read *first; /* In progress, cancelled ones included */
+    struct range_read *first; /* In progress, the oldest first; cancelled ones included */
     struct range_read *spare; /* The memory of an earlier page, for the next one; or NULL */
-    size_t n;
-    size_t n_cold; /* Cold values under way */
+    size_t n[2];              /* By page_query.reads_cold */
+    size_t n_cold;            /* Cold values under way */
+    size_t n_runs;            /* The same, with neighbours counted as one */
     uint64_t cold_bytes;
 };
 

@@ -46,9 +46,7 @@ static int reader_open(struct tiers *tiers, bool unlisted, struct tiers_reader *
     reader->sample_in = 1;
     reader->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     reader_inbox_open(&reader->inbox, reader->event_fd);
-    int error = reader->event_fd < 0
-                    ? TIERS_IO
-                    : reader_operations_make(reader, tiers->options.read_depth_max);
+    int error = reader->event_fd < 0 ? TIERS_IO : reader_operations_make(reader);
     if (error == 0) {
         error = warm_read_open(tiers->warm, &reader->warm_read);
     }

@@ -170,6 +170,28 @@ static void reads_beyond_the_depth_are_refused(void **state)
     assert_int_equal(get_start(story, number, &gets[8]), TIERS_PENDING);
 }
 
+/* An absent key needs the index only. */
+static void the_ssd_has_room_while_the_cold_disk_has_none(void **state)
+{
+    struct story *story = *state;
+    struct get gets[8], absent;
+    size_t number = 0;
+    for (size_t i = 0; i < 8; i++, number++) {
+        cold_start(story, &number, &gets[i]);
+    }
+    if (!evict_possible(story->file)) {
+        skip();
+    }
+    residency_miss(&story->f->tiers->residency);
+    assert_int_equal(key_start(story, "~absent", &absent), TIERS_PENDING);
+    complete_until(story, &absent.done);
+    assert_int_equal(absent.status, TIERS_NOT_FOUND);
+    for (size_t i = 0; i < 8; i++) {
+        complete_until(story, &gets[i].done);
+        tiers_record_release(gets[i].record);
+    }
+}
+
 static void an_absent_key_is_counted_as_a_miss(void **state)
 {
     struct story *story = *state;
@@ -345,6 +367,7 @@ int main(void)
         TEST(a_cancelled_read_is_never_answered),
         TEST(closing_drops_the_reads_under_way),
         TEST(reads_beyond_the_depth_are_refused),
+        TEST(the_ssd_has_room_while_the_cold_disk_has_none),
         TEST(an_absent_key_is_counted_as_a_miss),
         TEST(a_read_whose_record_was_compacted_away_is_found_again),
         TEST(damage_on_the_cold_disk_is_reported_never_returned),
