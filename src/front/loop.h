@@ -39,6 +39,7 @@ struct http_server {
         void (*look)(struct loop *loop, uint64_t now_ms); /* Measures what its connections hold */
     } buffers;
     _Atomic size_t kept_bytes; /* For shared_ranges.c */
+    _Atomic size_t cold_turns; /* For runner.c */
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: waiting_client.h */
     pthread_mutex_t watching_mutex;
@@ -120,8 +121,10 @@ struct loop {
         size_t n;
     } lingering;      /* For linger.c */
     size_t n_waiting; /* Unfinished operations and disk reads, also of vanished requests */
-    struct request *busy_first, *busy_last; /* Reads for which the engine had no room */
-    struct request *waiting_oldest;         /* Waiting requests by age, for the timeout */
+    struct busy_reads {
+        struct request *first, *last;
+    } busy_warm, busy_cold;         /* Reads for which the engine had no room, by their disk */
+    struct request *waiting_oldest; /* Waiting requests by age, for the timeout */
     struct request *waiting_newest;
     uint64_t look_us; /* When to look next whether their clients are there */
     struct replica_operation *outgoing_first, *outgoing_last; /* Submitted in this round */

@@ -380,19 +380,33 @@ static void read_trace(const struct request *request, int status, const struct t
     }
 }
 
+/* Where a read waits that the engine has just refused. */
+static struct busy_reads *busy_of(struct loop *loop)
+{
+    return tiers_reader_tier(loop->reader) == TIERS_TIER_COLD ? &loop->busy_cold : &loop->busy_warm;
+}
+
+/* Reads that queue for the cold disk leave a quarter of the limit to other requests. */
+static bool busy_is_full(struct loop *loop)
+{
+    const size_t most = loop->server->options.requests_in_flight_max;
+
+    return busy_of(loop) == &loop->busy_cold && loop->n_waiting >= most - most / 4;
+}
+
 static void busy_add(struct request *request)
 {
-    struct loop *loop = request->loop;
+    struct busy_reads *busy = busy_of(request->loop);
 
     request_hold(request);
     request->next = NULL;
-    *(loop->busy_first != NULL ? &loop->busy_last->next : &loop->busy_first) = request;
-    loop->busy_last = request;
+    *(busy->first != NULL ? &busy->last->next : &busy->first) = request;
+    busy->last = request;
 }
 
 static void read_end(struct request *request, int status, const struct tiers_record *record)
 {
-    if (status == TIERS_BUSY && !request->takes_busy) {
+    if (status == TIERS_BUSY && !request->takes_busy && !busy_is_full(request->loop)) {
         busy_add(request);
     } else {
         request->read_replied(request, status, record);
@@ -457,21 +471,27 @@ void request_read(struct request *request)
     }
 }
 
-void request_busy_retry(struct loop *loop)
+static void busy_retry(struct loop *loop, struct busy_reads *busy)
 {
-    for (struct request *request; (request = loop->busy_first) != NULL; request_let_go(request)) {
+    for (struct request *request; (request = busy->first) != NULL; request_let_go(request)) {
         const struct tiers_record *record = NULL;
         const int status = request->waits ? read_start(request, &record) : 0;
-        if (status == TIERS_BUSY) {
+        if (status == TIERS_BUSY && busy_of(loop) == busy) {
             return;
         }
-        loop->busy_first = request->next;
+        busy->first = request->next;
         if (status == TIERS_PENDING) {
             began_reading(request);
         } else if (request->waits) {
-            request->read_replied(request, status, record);
+            read_end(request, status, record);
         }
     }
+}
+
+void request_busy_retry(struct loop *loop)
+{
+    busy_retry(loop, &loop->busy_warm);
+    busy_retry(loop, &loop->busy_cold);
 }
 
 int request_get(struct loop *loop, const char *key, size_t key_len,
@@ -492,7 +512,7 @@ struct request *request_get_wait(struct loop *loop, void (*refused)(struct reque
 {
     struct request *request = loop->spare;
 
-    if (is_full(loop)) {
+    if (is_full(loop) || (!request->reading && busy_is_full(loop))) {
         if (request->reading) {
             tiers_reader_cancel(loop->reader, &request->read);
             request->reading = false;

@@ -1,7 +1,11 @@
 /* See runner.h.
  *
  * Most reads are answered at once. So the steps run in a loop, and do not call each other. A runner that
- * another one wakes goes on in the loop's next turn, where nothing else is under way. */
+ * another one wakes goes on in the loop's next turn, where nothing else is under way.
+ *
+ * A page is first read without the cold disk. If it needs that disk, its call takes one of a few turns there,
+ * and keeps it to its end. A call waits for its turn without memory. So cold lists fill neither the budget nor
+ * the engine's places for pages. */
 #include "front/runner_private.h"
 
 #include "base/clock.h"
@@ -19,6 +23,11 @@
 #define LOOK_MS 1
 /* After so long, a call takes less memory than it would like. */
 #define MODEST_MS 200
+/* Turns at the cold disk: at most so many for a loop. The server has two, or one for each such part of its
+ * budget. */
+#define COLD_TURNS_MAX   8
+#define COLD_TURNS_LEAST 2
+#define COLD_TURN_BYTES  (8u << 20)
 
 /* ---- For the call ---- */
 
@@ -114,6 +123,32 @@ static void page_bytes_give(struct runner *runner)
     }
 }
 
+static bool cold_turn_take(struct runner *runner)
+{
+    struct http_server *server = runner->loop->server;
+    struct runners *runners = runner->loop->runners;
+    const size_t most = budget_max(server->budget) / COLD_TURN_BYTES;
+    size_t taken = atomic_load(&server->cold_turns);
+
+    do {
+        if (runners->cold_turns == COLD_TURNS_MAX || (taken >= most && taken >= COLD_TURNS_LEAST)) {
+            return false;
+        }
+    } while (!atomic_compare_exchange_weak(&server->cold_turns, &taken, taken + 1));
+    runners->cold_turns++;
+    runner->has_cold_turn = true;
+    return true;
+}
+
+static void cold_turn_end(struct runner *runner)
+{
+    if (runner->has_cold_turn) {
+        runner->has_cold_turn = false;
+        runner->loop->runners->cold_turns--;
+        atomic_fetch_sub(&runner->loop->server->cold_turns, 1);
+    }
+}
+
 void runner_close(struct runner *runner)
 {
     if (runner->call.abandoned.n > 0 && runner->request->waits) {
@@ -123,6 +158,7 @@ void runner_close(struct runner *runner)
         tiers_reader_range_cancel(runner->loop->reader, &runner->call.range);
         page_bytes_give(runner);
     }
+    cold_turn_end(runner);
     runner_watch_end(runner);
     shared_range_leave(runner);
     queue_leave(runner);
@@ -160,16 +196,39 @@ static bool get(struct runner *runner)
     return runner->replied;
 }
 
+static h2o_linklist_t *page_queue(const struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+
+    return runner->has_cold_turn ? &runners->cold_pages : &runners->pages;
+}
+
+static void cold_turn_await(struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+
+    if (h2o_linklist_is_empty(&runners->cold) && cold_turn_take(runner)) {
+        runner_queue(runner, &runners->cold_pages);
+        return;
+    }
+    if (kv_call_rewind(&runner->call)) {
+        runner->step = KV_STEP_AGAIN;
+    }
+    runner_queue(runner, &runners->cold);
+}
+
 static void page_done(struct tiers_range *range, int status)
 {
     struct runner *runner = range->owner;
 
     page_bytes_give(runner);
     runner->call.status = status;
-    if (runner->request->waits) {
-        runner_run(runner);
-    } else {
+    if (!runner->request->waits) {
         shared_range_leave(runner);
+    } else if (status == TIERS_PENDING) {
+        cold_turn_await(runner);
+    } else {
+        runner_run(runner);
     }
 }
 
@@ -191,11 +250,13 @@ static bool page_read(struct runner *runner)
     call->account.forces = forced || range->space == TIERS_SPACE_SYSTEM;
     const bool has_room = account_take(&call->account, bytes);
     call->account.forces = forced;
-    runner->page_is_borrowed = !has_room && account_is_small(&call->account);
+    /* The reserve must come back soon. So a page of the cold disk waits for memory if it can. */
+    runner->page_is_borrowed = !has_room && account_is_small(&call->account) &&
+                               (!runner->has_cold_turn || call->again == NULL);
     if (runner->page_is_borrowed) {
         call->account.lacked = 0;
         if (!budget_borrow(call->account.budget, bytes)) {
-            runner_queue(runner, &runner->loop->runners->pages);
+            runner_queue(runner, page_queue(runner));
             return false;
         }
     } else if (!has_room) {
@@ -205,15 +266,37 @@ static bool page_read(struct runner *runner)
     runner->page_bytes = bytes;
     range->done = page_done;
     range->owner = runner;
-    call->status = tiers_reader_range(runner->loop->reader, range);
+    call->status = runner->has_cold_turn ? tiers_reader_range(runner->loop->reader, range)
+                                         : tiers_reader_range_warm(runner->loop->reader, range);
     if (call->status == 0) {
         return false;
     }
     page_bytes_give(runner);
     if (call->status == TIERS_BUSY) {
-        runner_queue(runner, &runner->loop->runners->pages);
+        runner_queue(runner, page_queue(runner));
     }
     return call->status != TIERS_BUSY;
+}
+
+/* The call goes on with its page, or begins again if it was rewound. */
+static bool cold_turn_begin(struct runner *runner)
+{
+    if (!cold_turn_take(runner)) {
+        runner_queue(runner, &runner->loop->runners->cold);
+        return false;
+    }
+    return runner->step != KV_STEP_READ || page_read(runner);
+}
+
+/* A call that waits for another one gives up its turn, which the other one may need. */
+static bool share_ask(struct runner *runner)
+{
+    const bool is_done = shared_range_ask(runner, true);
+
+    if (!is_done) {
+        cold_turn_end(runner);
+    }
+    return is_done;
 }
 
 /* ---- Operations ---- */
@@ -278,8 +361,8 @@ static bool step_begin(struct runner *runner)
     case KV_STEP_GET:
         return get(runner);
     case KV_STEP_READ:
-        if (!h2o_linklist_is_empty(&runners->pages)) {
-            runner_queue(runner, &runners->pages);
+        if (!h2o_linklist_is_empty(page_queue(runner))) {
+            runner_queue(runner, page_queue(runner));
             return false;
         }
         return page_read(runner);
@@ -299,15 +382,17 @@ static bool step_begin(struct runner *runner)
         runner_queue(runner, &runners->room);
         return false;
     case KV_STEP_WATCH:
+        cold_turn_end(runner);
         account_settle(&runner->call.account);
         return !runner_watch_begin(runner);
     case KV_STEP_SHARE:
-        return shared_range_ask(runner, true);
+        return share_ask(runner);
     case KV_STEP_PUBLISH:
         shared_range_publish(runner);
         account_settle(&runner->call.account);
         return true;
     case KV_STEP_OUTSIDE:
+        cold_turn_end(runner);
         runner->call.outside(&runner->call);
         return false;
     case KV_STEP_DONE:
@@ -315,6 +400,7 @@ static bool step_begin(struct runner *runner)
         break;
     }
     assert(runner->step == KV_STEP_DONE);
+    cold_turn_end(runner);
     shared_range_leave(runner);
     runner->done(runner);
     return false;
@@ -400,8 +486,10 @@ static bool any_waits(const struct loop *loop)
 {
     const struct runners *runners = loop->runners;
 
-    return loop->busy_first != NULL || runners->pages.next != &runners->pages ||
-           runners->room.next != &runners->room;
+    return loop->busy_warm.first != NULL || loop->busy_cold.first != NULL ||
+           runners->pages.next != &runners->pages ||
+           runners->cold_pages.next != &runners->cold_pages ||
+           runners->cold.next != &runners->cold || runners->room.next != &runners->room;
 }
 
 int runners_sleep_ms(const struct loop *loop, int ms)
@@ -428,6 +516,8 @@ void runners_turn(struct loop *loop)
     queue_serve(&runners->ready, is_ready, false);
     request_busy_retry(loop);
     queue_serve(&runners->pages, page_read, true);
+    queue_serve(&runners->cold_pages, page_read, true);
+    queue_serve(&runners->cold, cold_turn_begin, true);
     const uint64_t now = clock_now_ms();
     if (now - runners->room_ms >= LOOK_MS) {
         runners->room_ms = now;
@@ -447,6 +537,8 @@ bool runners_open(struct loop *loop)
     h2o_linklist_init_anchor(&runners->ready);
     h2o_linklist_init_anchor(&runners->asking);
     h2o_linklist_init_anchor(&runners->pages);
+    h2o_linklist_init_anchor(&runners->cold_pages);
+    h2o_linklist_init_anchor(&runners->cold);
     h2o_linklist_init_anchor(&runners->room);
     h2o_linklist_init_anchor(&runners->kept);
     runners->seed = kv_lease_id_new();

@@ -25,6 +25,7 @@ struct runner {
     enum kv_step step;     /* That is being carried out */
     bool going, replied;   /* For reads that are answered at once */
     bool page_is_borrowed; /* From the budget's reserve */
+    bool has_cold_turn;    /* Its pages may wait for the cold disk */
     size_t page_bytes;     /* Taken while call.range is being read; else 0 */
     h2o_linklist_t queued; /* In a queue of the loop, or at a shared range */
     uint64_t queued_ms;

@@ -9,11 +9,14 @@
 
 struct runners {
     /* Queues, the oldest first */
-    h2o_linklist_t ready;  /* Their step is done */
-    h2o_linklist_t asking; /* They begin their KV_STEP_SHARE again in the next turn */
-    h2o_linklist_t pages;  /* For the engine */
-    h2o_linklist_t room;   /* For memory */
-    uint64_t room_ms;      /* When those were last looked at */
+    h2o_linklist_t ready;      /* Their step is done */
+    h2o_linklist_t asking;     /* They begin their KV_STEP_SHARE again in the next turn */
+    h2o_linklist_t pages;      /* For the engine */
+    h2o_linklist_t cold_pages; /* The same, of runners that have a turn at the cold disk */
+    h2o_linklist_t cold;       /* For such a turn */
+    h2o_linklist_t room;       /* For memory */
+    uint64_t room_ms;          /* When those were last looked at */
+    size_t cold_turns;
 
     /* shared_ranges.c */
     uint64_t seed;

@@ -51,6 +51,17 @@ enum kv_step kv_next(struct kv_call *call)
     }
 }
 
+bool kv_call_rewind(struct kv_call *call)
+{
+    if (call->again == NULL || call->account.forces || call->txn.is_committed) {
+        return false;
+    }
+    kv_attempt(call, call->again);
+    account_settle(&call->account);
+    call->resume = call->again;
+    return true;
+}
+
 void kv_call_answered(struct kv_call *call)
 {
     kv_attempt(call, NULL);

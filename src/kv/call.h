@@ -110,6 +110,9 @@ struct kv_call {
 void kv_call_open(struct kv_call *call);
 void kv_call_close(struct kv_call *call);
 enum kv_step kv_next(struct kv_call *call);
+/* In place of the present step: frees what the call has read, so that it can wait without memory. The next
+ * kv_next() begins the reading again. False: it cannot, and the step is still due. */
+bool kv_call_rewind(struct kv_call *call);
 /* After KV_STEP_DONE: frees the results, so that a slow client does not hold them. */
 void kv_call_answered(struct kv_call *call);
 /* The same, and moves the encoded answer into a blob, which the caller releases. NULL: the text had failed. */
