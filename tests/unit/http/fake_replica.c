@@ -48,8 +48,12 @@ static struct state_result apply(struct replica *replica, const void *command, s
     struct command_entry_writer writer;
     struct state_result result = {0};
     struct state_effects effects;
+    struct tiers_position applied;
 
     assert(entry != NULL);
+    /* A test may have written to the tiers itself. */
+    tiers_position_applied(replica->tiers, &applied);
+    replica->index = applied.index > replica->index ? applied.index : replica->index;
     command_entry_begin(&writer, entry);
     command_entry_add(&writer, command, command_bytes);
     command_entry_end(&writer);
