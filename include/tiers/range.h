@@ -55,7 +55,8 @@ struct tiers_range {
 };
 
 /* Reads a page. Always answers later, on the thread of the reader, which it never blocks. Does not
- * count as an access, and moves no value. 0; TIERS_BUSY: too many reads are in progress;
+ * count as an access, and moves no value: see tiers_reader_touch.
+ * 0; TIERS_BUSY: too many reads are in progress;
  * TIERS_INVALID; TIERS_NO_MEMORY. */
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
 /* The same for a page that must not wait for the cold disk, nor behind pages that do. If only that disk

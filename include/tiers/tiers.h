@@ -426,6 +426,28 @@ int tiers_reader_get(struct tiers_reader *reader, enum tiers_space space, const 
                      size_t key_len, struct tiers_read *read,
                      const struct tiers_record **ret_record);
 
+/* As tiers_reader_get, but counts as no access and moves nothing. */
+int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                      size_t key_len, struct tiers_read *read,
+                      const struct tiers_record **ret_record);
+
+struct tiers_access {
+    const void *key;
+    size_t key_len;
+    const void
+        *value; /* As the caller has read it, which spares a read of the cold disk; or NULL */
+    size_t value_len;
+};
+
+/* Counts an access to each key as tiers_reader_get does, and returns nothing. For keys that were read
+ * in another way: by a page, or from a cache of the caller's. Never blocks, and borrows nothing.
+ * Reads from a disk go on in later calls of tiers_reader_complete, and take at most half of
+ * read_depth_max. */
+void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
+                        const struct tiers_access *accesses, size_t n);
+/* Adds reads that a cache of the caller's has answered to the hits of the hot tier. Moves nothing. */
+void tiers_reader_hits_add(struct tiers_reader *reader, size_t n);
+
 /* Calls `done` for reads that have completed; call it when the descriptor is readable. It handles a
  * few reads at a time, so that the next ones can start early. The descriptor stays readable while
  * there are more. */

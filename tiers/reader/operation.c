@@ -200,6 +200,7 @@ int reader_operation_begin(struct tiers_reader *reader, const struct query *quer
         operation->item = *item;
     }
     operation->may_wait = may_wait;
+    operation->quiet = reader->quiet;
     operation->attempts = 1;
     operation->read = read;
     int error = stage_submit(operation, item != NULL ? STAGE_COLD : STAGE_WARM);
@@ -259,7 +260,11 @@ static void operation_finish(struct operation *operation)
         return;
     }
     const struct tiers_record *record = NULL;
+    struct tiers_reader *reader = operation->reader;
+    const bool was_quiet = reader->quiet;
+    reader->quiet = operation->quiet;
     int status = operation_advance(operation, &record);
+    reader->quiet = was_quiet;
     if (status == TIERS_PENDING) {
         return;
     }

@@ -1,6 +1,7 @@
 /* Shared by the files of the reader: reader.c has the public functions, lookup.c the look-ups on
- * the reader's own thread, operation.c the slower ones, range.c ordered listings. Everything here belongs to the reader's
- * thread, except what a running job uses. */
+ * the reader's own thread, operation.c the slower ones, range.c ordered listings, touch.c
+ * peeks and touches. Everything here belongs to the reader's thread,
+ * except what a running job uses. */
 #ifndef TIERS_READER_PRIVATE_H
 #define TIERS_READER_PRIVATE_H
 
@@ -31,6 +32,7 @@ struct operation {
     enum stage stage;
     size_t *n_taken; /* The reader's n_warm or n_cold, in which it counts; NULL: in neither */
     bool may_wait;   /* The caller blocks anyway, so the look-up may wait for a disk */
+    bool quiet;      /* The reader was when it began */
     unsigned attempts;
     int status;
     struct tiers_record *record;
@@ -48,7 +50,7 @@ struct tiers_reader {
     struct warm_read *warm_read;
     struct cold_reader *cold_reader;
     int event_fd;
-    bool quiet;         /* Counts no accesses and moves no values: for tiers_each */
+    bool quiet;         /* Counts no accesses and moves no values: for tiers_each and peeks */
     bool unlisted;      /* See reader_open_unlisted */
     uint64_t sample;    /* Pseudo-random number that selects the hits in hot that count as heat */
     unsigned sample_in; /* Hits until the next selected one; 1: the next hit */
@@ -65,6 +67,7 @@ struct tiers_reader {
     struct operation *completed; /* Oldest first */
     struct operation **completed_tail;
     struct reader_ranges ranges;
+    struct tiers_read touch; /* Of all reads that tiers_reader_touch begins */
     struct warm_residency residency;
     /* On cache lines of their own: this thread writes them at each read, others seldom read
      * them. */

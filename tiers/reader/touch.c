@@ -1,0 +1,103 @@
+/* Reads that are no access, and accesses that are no read: tiers_reader_peek and tiers_reader_touch.
+ * Both take the usual way through the tiers (lookup.c), on the reader's thread.
+ *
+ * A touch reports no failure. A key that it cannot look up now only misses one access. */
+#include "reader/private.h"
+
+int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                      size_t key_len, struct tiers_read *read,
+                      const struct tiers_record **ret_record)
+{
+    if (key == NULL || key_len < 1 || key_len > TIERS_KEY_BYTES_MAX) {
+        return TIERS_INVALID;
+    }
+    /* The usual look-up would tell the eviction policy of a hit. */
+    const struct tiers_record *record = NULL;
+    const enum hot_found found = hot_peek(reader->tiers->hot, record_key_hash(space, key, key_len),
+                                          space, key, key_len, &record);
+    if (found == HOT_HIT) {
+        reader->tier = TIERS_TIER_HOT;
+        *ret_record = record;
+        return 0;
+    }
+    if (found == HOT_TOMBSTONE) {
+        tiers_record_release(record);
+        return TIERS_NOT_FOUND;
+    }
+    const bool was_quiet = reader->quiet;
+    reader->quiet = true;
+    const int status = tiers_reader_get(reader, space, key, key_len, read, ret_record);
+    reader->quiet = was_quiet;
+    return status;
+}
+
+static void touch_done(struct tiers_read *read, int status, const struct tiers_record *record)
+{
+    (void)read;
+    if (status == 0) {
+        tiers_record_release(record);
+    }
+}
+
+/* The caller has read the value from the cold disk already. It may be of an earlier version. */
+static void cold_touch(struct tiers_reader *reader, const struct query *query,
+                       const struct warm_item *item, const struct tiers_access *access)
+{
+    struct tiers_record *record = NULL;
+    if (reader_record_make(query, item, access->value, access->value_len, &record) == 0) {
+        reader_cold_answered(reader, query, 0, record, &item->location);
+        tiers_record_release(record);
+    }
+}
+
+static void key_touch(struct tiers_reader *reader, enum tiers_space space,
+                      const struct tiers_access *access)
+{
+    struct query query = {.space = space,
+                          .key = access->key,
+                          .key_len = access->key_len,
+                          .hash = record_key_hash(space, access->key, access->key_len)};
+    const struct tiers_record *record = NULL;
+    struct warm_item item;
+    enum stage stage = STAGE_WARM;
+    int status = reader_lookup(reader, &query, false, &record, &item, &stage);
+    const bool is_cold = stage == STAGE_COLD;
+
+    if (status == TIERS_PENDING && is_cold && access->value != NULL) {
+        cold_touch(reader, &query, &item, access);
+    } else if (status == TIERS_PENDING) {
+        /* Half of the places stay free for reads that somebody waits for. */
+        const bool has_room = (is_cold ? reader->n_cold : reader->n_warm) <
+                              (reader->tiers->options.read_depth_max + 1) / 2;
+        status = has_room ? reader_operation_begin(reader, &query, is_cold ? &item : NULL, false,
+                                                   &reader->touch, &record)
+                          : TIERS_BUSY;
+    }
+    if (status == 0) {
+        tiers_record_release(record);
+    } else if (status == TIERS_BUSY) {
+        engine_count(
+            access->value != NULL ? &reader->counters.hits_warm : &reader->counters.hits_hot, 1);
+    }
+}
+
+void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
+                        const struct tiers_access *accesses, size_t n)
+{
+    const size_t n_cold = reader->n_cold;
+
+    reader->touch.done = touch_done;
+    for (size_t i = 0; i < n; i++) {
+        if (accesses[i].key_len >= 1 && accesses[i].key_len <= TIERS_KEY_BYTES_MAX) {
+            key_touch(reader, space, &accesses[i]);
+        }
+    }
+    if (reader->n_cold > n_cold) {
+        cold_reader_flush(reader->cold_reader);
+    }
+}
+
+void tiers_reader_hits_add(struct tiers_reader *reader, size_t n)
+{
+    engine_count(&reader->counters.hits_hot, n);
+}
