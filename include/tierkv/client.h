@@ -213,6 +213,7 @@ struct tierkv_list_options {
         *delimiter;    /* Not NULL: keys that have it behind the prefix are named once, up to it */
     uint64_t revision; /* The keys as they were then; 0: as they are */
     const char *next;  /* From the answer before, to go on; NULL: from the beginning */
+    int peek;          /* 1: the read counts as no access, and moves no value to a faster tier */
 };
 
 struct tierkv_rows {

@@ -99,18 +99,24 @@ static int lines_print(struct rows *rows)
     return code == CLI_OK ? cli_print_finish() : code;
 }
 
-int cli_run_list(struct cli *cli, char **arguments, int n)
+static int list_print(struct cli *cli, char **arguments, int n, bool peeks)
 {
     struct rows rows;
     const char *prefix = n > 0 ? arguments[0] : "";
     rows_open(&rows, cli, prefix, strlen(prefix), cli->revision);
+    rows.options.peek = peeks;
     int code = cli->json ? document_print(&rows) : lines_print(&rows);
     rows_close(&rows);
     return code;
 }
 
+int cli_run_list(struct cli *cli, char **arguments, int n)
+{
+    return list_print(cli, arguments, n, false);
+}
+
 int cli_run_export(struct cli *cli, char **arguments, int n)
 {
     cli->json = true;
-    return cli_run_list(cli, arguments, n);
+    return list_print(cli, arguments, n, true);
 }

@@ -19,7 +19,8 @@ void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t pr
                                       .limit = (unsigned)cli->limit,
                                       .keys_only = cli->keys,
                                       .delimiter = cli->delimiter,
-                                      .revision = revision}};
+                                      .revision = revision,
+                                      .peek = 1}};
 }
 
 void rows_close(struct rows *rows)

@@ -25,7 +25,7 @@ struct rows {
 };
 
 /* Keys of the cluster that begin with the prefix, as they were at that revision; 0: as they are. No I/O
- * yet. */
+ * yet. The reading is a peek, unless the caller changes the options. */
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision);
 /* Reads a file that `tierkv export` has written; "-": standard input. An exit code. Call rows_close in

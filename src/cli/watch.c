@@ -120,6 +120,7 @@ static int initial_tell(struct cli *cli, const char *key, uint64_t *ret_revision
     const struct tierkv_row *row;
     struct rows rows;
     rows_open(&rows, cli, key, strlen(key), 0);
+    rows.options.peek = 0;
     rows.options.limit = cli->prefix ? 0 : 1;
     int code;
     while ((code = rows_next(&rows, &row)) == CLI_OK && row != NULL) {

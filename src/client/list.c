@@ -143,11 +143,11 @@ static char *parameter_add(char *target, const char *name, const void *value, si
 }
 
 /* NULL: out of memory. */
-static char *target_make(const struct tierkv_list_options *options)
+static char *target_make(const struct tierkv_list_options *options, bool peeks)
 {
     char query[160];
-    int n = snprintf(query, sizeof(query), "&level=%s%s", call_levels[options->level],
-                     options->keys_only ? "&values=false" : "");
+    int n = snprintf(query, sizeof(query), "&level=%s%s%s", call_levels[options->level],
+                     options->keys_only ? "&values=false" : "", peeks ? "&peek" : "");
     if (options->limit != 0) {
         n += snprintf(query + n, sizeof(query) - (size_t)n, "&limit=%u", options->limit);
     }
@@ -163,15 +163,12 @@ static char *target_make(const struct tierkv_list_options *options)
                : target;
 }
 
-int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
-                struct tierkv_rows **ret_rows)
+static int list_ask(struct tierkv_client *client, const struct tierkv_list_options *options,
+                    bool peeks, struct tierkv_rows **ret_rows)
 {
     struct exchange_answer answer;
+    char *target = target_make(options, peeks);
 
-    if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
-        return call_fail(client, TIERKV_INVALID, "no such level");
-    }
-    char *target = target_make(options);
     if (target == NULL) {
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }
@@ -182,4 +179,20 @@ int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *
                           &answer);
     free(target);
     return status != 0 ? status : answer_read(client, &answer, ret_rows);
+}
+
+int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
+                struct tierkv_rows **ret_rows)
+{
+    if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
+        return call_fail(client, TIERKV_INVALID, "no such level");
+    }
+    /* Keys alone move nothing, and later pages follow the first one. */
+    const bool peeks = options->peek && !options->keys_only && options->next == NULL;
+    const int status = list_ask(client, options, peeks, ret_rows);
+
+    /* Release 0.2 refuses the parameter, and its lists move nothing. */
+    return status != 0 && peeks && strcmp(client->code, "invalid_query") == 0
+               ? list_ask(client, options, false, ret_rows)
+               : status;
 }
