@@ -373,6 +373,9 @@ static enum metrics_histogram latency_of(const struct loop *loop)
 /* Every read of one key ends here, once, whichever API has asked. A read that failed is no access. */
 static void read_trace(const struct request *request, int status, const struct tiers_record *record)
 {
+    if (request->peeks) {
+        return;
+    }
     if (status == 0) {
         access_lane_hit(request->loop->trace, record);
     } else if (status == TIERS_NOT_FOUND) {
@@ -448,8 +451,8 @@ static int read_start(struct request *request, const struct tiers_record **ret_r
     int status;
 
     request->read = (struct tiers_read){.done = read_done, .owner = request};
-    status = tiers_reader_get(loop->reader, TIERS_SPACE_USER, request->key, request->key_len,
-                              &request->read, ret_record);
+    status = (request->peeks ? tiers_reader_peek : tiers_reader_get)(
+        loop->reader, TIERS_SPACE_USER, request->key, request->key_len, &request->read, ret_record);
     if (timed && status == 0) {
         metrics_observe_many(latency_of(loop), clock_now_us() - began_us, TIMED_STRIDE);
     }
@@ -494,7 +497,7 @@ void request_busy_retry(struct loop *loop)
     busy_retry(loop, &loop->busy_cold);
 }
 
-int request_get(struct loop *loop, const char *key, size_t key_len,
+int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
                 const struct tiers_record **ret_record)
 {
     if (loop->spare == NULL && (loop->spare = request_allocate(loop)) == NULL) {
@@ -502,6 +505,7 @@ int request_get(struct loop *loop, const char *key, size_t key_len,
     }
     loop->spare->key = key;
     loop->spare->key_len = key_len;
+    loop->spare->peeks = peeks;
     const int status = read_start(loop->spare, ret_record);
     loop->spare->reading = status == TIERS_PENDING;
     return status == TIERS_BUSY ? TIERS_PENDING : status;

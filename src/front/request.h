@@ -36,6 +36,7 @@ struct request {
     unsigned references;
     bool listed;
     bool reading;       /* `read` has not finished */
+    bool peeks;         /* `read` counts as no access, and moves no value */
     bool takes_busy;    /* `read_replied` gets TIERS_BUSY; otherwise the read waits for its turn */
     bool outcome_known; /* After a timeout it is certain that nothing was applied */
     bool no_timeout;    /* The replica has its own timeout for this request */
@@ -58,7 +59,7 @@ struct request {
 
 /* Reads a key as tiers_reader_get() does, without a struct request: only a read from a disk needs one.
  * After TIERS_PENDING call request_get_wait() at once. */
-int request_get(struct loop *loop, const char *key, size_t key_len,
+int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
                 const struct tiers_record **ret_record);
 /* As request_new_call(), for that read. The caller sets `read_replied`. NULL: too many requests wait. */
 struct request *request_get_wait(struct loop *loop, void (*refused)(struct request *, int status));

@@ -64,6 +64,7 @@ void runner_open(struct runner *runner, struct request *request, runner_done *do
 
     call->host = &host;
     call->tiers = server->options.tiers;
+    call->reader = request->loop->reader;
     call->replica = server->options.replica;
     call->identity = &request->caller->identity;
     call->value_bytes_max = server->options.max_value_bytes;
@@ -188,6 +189,7 @@ static bool get(struct runner *runner)
     request->key = runner->call.key.at;
     request->key_len = runner->call.key.n;
     request->read_replied = got;
+    request->peeks = runner->call.peeks || runner->call.fetch.peeks;
     request->takes_busy = runner->call.fetch.tolerates_damage;
     runner->replied = false;
     runner->going = true;

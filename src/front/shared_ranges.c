@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "front/watching_private.h"
+#include "kv/folder.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -34,6 +35,7 @@ struct shared_range {
     h2o_linklist_t kept;
     uint64_t asked_ms;
     bool is_read_again, is_followed;
+    struct folder_sample sample;
     struct kv_page page; /* blob NULL: there is no answer */
     char next_key[TIERS_KEY_BYTES_MAX];
     size_t question_len;
@@ -56,6 +58,11 @@ static struct shared_range **place_of(struct runners *runners, uint64_t hash,
 
 /* ---- Kept answers ---- */
 
+static size_t page_bytes(const struct kv_page *page)
+{
+    return page->blob->bytes + (page->keys != NULL ? page->keys->bytes : 0);
+}
+
 static void answer_drop(struct shared_range *range)
 {
     struct watching *watching = range->loop->watching;
@@ -66,8 +73,9 @@ static void answer_drop(struct shared_range *range)
         watching->idle_ms = clock_now_ms();
     }
     if (range->page.blob != NULL) {
-        atomic_fetch_sub(&range->loop->server->kept_bytes, range->page.blob->bytes);
+        atomic_fetch_sub(&range->loop->server->kept_bytes, page_bytes(&range->page));
         blob_release(range->page.blob);
+        blob_release(range->page.keys);
         range->page.blob = NULL;
     }
 }
@@ -146,7 +154,7 @@ static bool answer_keep(struct shared_range *range, const struct kv_call *call)
     static const struct watcher_type type = {changed, lost};
     struct http_server *server = range->loop->server;
     struct watching *watching = range->loop->watching;
-    const size_t bytes = call->page.blob->bytes, most = budget_max(server->budget) / KEPT_PART;
+    const size_t bytes = page_bytes(&call->page), most = budget_max(server->budget) / KEPT_PART;
     const struct range_keys keys = span_keys(call->span.from, call->span.to);
 
     if (bytes > most / 2) {
@@ -162,6 +170,9 @@ static bool answer_keep(struct shared_range *range, const struct kv_call *call)
     range->page = call->page;
     range->page.next.at = memcpy(range->next_key, call->page.next.at, call->page.next.n);
     blob_retain(range->page.blob);
+    if (range->page.keys != NULL) {
+        blob_retain(range->page.keys);
+    }
     if (range->is_read_again) {
         watching_subscribe(watching);
         range->is_followed =
@@ -178,7 +189,8 @@ static bool answer_keep(struct shared_range *range, const struct kv_call *call)
 /* ---- Calls ---- */
 
 /* Gives the call the page, which holds up to that revision, if that is new enough. */
-static bool page_give(struct kv_call *call, const struct kv_page *page, uint64_t revision)
+static bool page_give(struct shared_range *range, struct kv_call *call, const struct kv_page *page,
+                      uint64_t revision)
 {
     const bool is_past = call->page.revision != 0;
     const uint64_t least = call->page.present;
@@ -192,7 +204,9 @@ static bool page_give(struct kv_call *call, const struct kv_page *page, uint64_t
     call->page.next.at = next;
     call->page.revision = revision;
     call->page.present = is_past ? (page->present > least ? page->present : least) : revision;
+    call->page.keys = NULL;
     blob_retain(page->blob);
+    folder_count_shared(call, page, &range->sample, range->loop->runners->trimmed_ms);
     metrics_add(METRIC_RANGES_SHARED, 1);
     return true;
 }
@@ -235,7 +249,7 @@ bool shared_range_ask(struct runner *runner, bool may_wait)
             range->is_followed
                 ? watcher_position(runner->loop->watching->hub, &range->watcher, &is_current)
                 : range->page.revision;
-        if (page_give(call, &range->page, revision)) {
+        if (page_give(range, call, &range->page, revision)) {
             kept_touch(range);
             return true;
         }
@@ -269,8 +283,9 @@ static void waiting_wake(struct shared_range *range, const struct kv_page *page)
     while (!h2o_linklist_is_empty(&range->waiting)) {
         struct runner *runner = H2O_STRUCT_FROM_MEMBER(struct runner, queued, range->waiting.next);
         runner->call.error = error == KV_ANSWER_TOO_LARGE || error == KV_NO_ROOM ? error : KV_OK;
-        const bool is_done = runner->call.error != KV_OK ||
-                             (page != NULL && page_give(&runner->call, page, page->revision));
+        const bool is_done =
+            runner->call.error != KV_OK ||
+            (page != NULL && page_give(range, &runner->call, page, page->revision));
         runner_queue(runner, is_done ? &runners->ready : &runners->asking);
     }
     range->reader->reading = NULL;

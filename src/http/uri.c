@@ -37,7 +37,7 @@ long uri_decode(const char *text, size_t n, char *out)
 /* ---- The query ---- */
 
 #define MEMBER(name) offsetof(struct uri_query, name)
-#define OWN_MAX      2
+#define OWN_MAX      3
 
 static const struct parameter usual[] = {
     {.name = "level", .kind = PARAMETER_LEVEL, .at = MEMBER(level)},
@@ -98,8 +98,10 @@ bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query
     static const struct parameter list[] = {
         {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
         {.name = "meta", .kind = PARAMETER_FLAG, .at = MEMBER(meta)},
+        {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
     };
-    static const struct parameter_list own = {"level, raw, max_stale, revision and meta", list, 2};
+    static const struct parameter_list own = {"level, raw, max_stale, revision, meta and peek",
+                                              list, 3};
 
     return query_parse(USUAL, &own, text, n, ret_query, error_text);
 }

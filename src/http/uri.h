@@ -20,6 +20,7 @@ struct uri_query {
     /* Only of uri_key_query_parse() */
     uint64_t revision; /* 0: the present one */
     bool meta;
+    bool peek; /* Also of a list */
     bool rows; /* Only of uri_post_query_parse(): the body is a list of rows */
 };
 

@@ -2,6 +2,7 @@
  * compares of inner branches see the keys as they were before the outermost one. No I/O. */
 #include "kv/branch.h"
 
+#include "kv/folder.h"
 #include "kv/select.h"
 
 #include <assert.h>
@@ -156,6 +157,7 @@ static bool op_need(struct kv_call *call, struct branch_op *op)
         reads = need.is_shown = true;
         need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
         need.values = select_values(&request->range);
+        need.may_be_folder = folder_is_asked(&request->range, &op->span);
         /* Otherwise changes may be laid over the rows, which must then be complete. */
         if (!call->txn.writes || need.at != 0) {
             need.keep = select_keep(&request->range);

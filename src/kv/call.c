@@ -20,6 +20,7 @@ void kv_attempt(struct kv_call *call, kv_resume *again)
         call->record = NULL;
     }
     blob_release(call->page.blob);
+    blob_release(call->page.keys);
     call->page = (struct kv_page){0};
     if (call->work.bytes + call->read.bytes + call->scratch.bytes > 0) {
         arena_clear(&call->work);

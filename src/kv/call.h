@@ -45,6 +45,7 @@ struct kv_call {
     /* From the runner. Pointers are borrowed. */
     const struct kv_host *host;
     struct tiers *tiers;
+    struct tiers_reader *reader; /* Counts reads by folder. NULL: nobody does */
     const struct replica *replica;
     const struct client_identity *identity;
     size_t value_bytes_max;
@@ -53,6 +54,7 @@ struct kv_call {
     /* From the API, before it begins the call */
     struct kv_freshness freshness;
     bool redirects;      /* REPLICA_NOT_LEADER, where the call would otherwise ask the leader */
+    bool peeks;          /* Its reads count as no access, and move no value */
     bool awaits_upgrade; /* It tries again for a while after REPLICA_TOO_EARLY */
     const _Atomic uint64_t *floor; /* Revisions before this one count as compacted; may be NULL */
     uint64_t login_end_ms;     /* Unix time at which a wait ends with KV_UNKNOWN_CALLER; 0: never */

@@ -19,6 +19,7 @@ struct fetch {
         wants_absence; /* Otherwise a single key that is absent may have been deleted just after `revision` */
     bool borrows;      /* The row of a single key may point into call->record */
     bool avoids_value; /* A single key is read by a page: that is slower, but touches no value */
+    bool peeks;        /* The look-up of a single key counts as no access */
     bool tolerates_damage; /* A single key whose value cannot be read is no failure */
     bool ignores_changes;  /* The pages stay as they were read */
     kv_resume *then;

@@ -7,6 +7,7 @@
  * Why a wait misses no change: it watches from the client's revision on, and the hub finds in the history what
  * came before the watch began. Only a key that has exactly the client's revision is watched from the revision
  * noted before its read. Any other revision may be that of a deletion, or of a write that a restore has lost. */
+#include "kv/folder.h"
 #include "kv/kv.h"
 #include "kv/select.h"
 
@@ -267,7 +268,7 @@ static enum kv_step page_refetch(struct kv_call *call)
     return page_fetch(call);
 }
 
-static enum kv_step page_fetched(struct kv_call *call)
+static enum kv_step page_make(struct kv_call *call, bool is_folder)
 {
     struct listing *listing = call->listing;
     const struct fetch *fetch = &call->fetch;
@@ -276,9 +277,6 @@ static enum kv_step page_fetched(struct kv_call *call)
         !(listing->list.takes_row && listing->rest.single && fetch->bytes <= ROW_BYTES_SMALL);
     struct kv_result selected;
 
-    if (fetch->is_lost) {
-        return fetch_lost(call, page_refetch);
-    }
     select_keys(&listing->range, fetch->rows, fetch->count, &selected);
     call->page = (struct kv_page){
         .rows = selected.kvs,
@@ -289,16 +287,59 @@ static enum kv_step page_fetched(struct kv_call *call)
                  fetch->next.n},
         .revision = fetch->revision,
         .present = fetch->present,
-        .is_exact = !fetch->is_inexact};
+        .is_exact = !fetch->is_inexact,
+        .is_folder = is_folder};
     if (call->page.next.at == NULL ||
         (encodes && (call->page.blob = blob_new(&call->account)) == NULL)) {
         return kv_fail_memory(call);
+    }
+    if (is_folder) {
+        if (call->question.n > 0 && !folder_keys_note(call)) {
+            return kv_fail_memory(call);
+        }
+        folder_count(call, &call->page.rows);
     }
     if (listing->list.folds_last && listing->list.separator.n > 0 && call->page.n > 1) {
         qsort(call->page.rows.rows, call->page.n, sizeof(struct kv_row), folded_last_compare);
     }
     listing->encoded = 0;
     return encodes ? page_encode(call) : page_finish(call);
+}
+
+static enum kv_step rest_counted(struct kv_call *call)
+{
+    return call->status != 0 ? kv_fail_with(call, KV_TIERS, call->status)
+                             : page_make(call, !call->range.more);
+}
+
+/* Finds out whether the range is a folder. If the answer ends early for its bytes, the other keys decide. */
+static enum kv_step page_fetched(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    const struct fetch *fetch = &call->fetch;
+
+    if (fetch->is_lost) {
+        return fetch_lost(call, page_refetch);
+    }
+    if (!folder_is_asked(&listing->range, &listing->span) || fetch->rows.n > FOLDER_KEYS_MAX) {
+        return page_make(call, false);
+    }
+    if (bytes_compare(listing->rest.from, listing->span.from) != 0) {
+        return page_make(call, listing->list.is_folder);
+    }
+    if (fetch->next.n == 0 || fetch->rows.n == fetch->keep || fetch->rows.n == FOLDER_KEYS_MAX ||
+        fetch->view != NULL) {
+        return page_make(call, fetch->next.n == 0);
+    }
+    const size_t n = FOLDER_KEYS_MAX - fetch->rows.n;
+    call->range = (struct tiers_range){.space = TIERS_SPACE_USER,
+                                       .from = fetch->next.at,
+                                       .from_len = fetch->next.n,
+                                       .to = listing->span.to.at,
+                                       .to_len = listing->span.to.n,
+                                       .keys_max = n,
+                                       .bytes_max = n * TIERS_KEY_BYTES_MAX};
+    return kv_go(call, rest_counted, KV_STEP_READ);
 }
 
 static enum kv_step page_fetch(struct kv_call *call)
@@ -312,6 +353,7 @@ static enum kv_step page_fetch(struct kv_call *call)
                        .view = listing->fingerprint != 0 ? &listing->view : NULL,
                        .at = listing->range.revision > 0 ? (uint64_t)listing->range.revision : 0,
                        .values = select_values(&listing->range),
+                       .peeks = listing->range.keys_only || listing->range.count_only,
                        .keep = keep,
                        .separator = list->separator,
                        .prefix_len = listing->span.from.n,
@@ -359,7 +401,8 @@ static bool question_make(struct kv_call *call)
         (uint64_t)range->max_create_revision,
         range->sort_order | range->sort_target << 4 | (unsigned)range->keys_only << 8 |
             (unsigned)range->count_only << 9 | (unsigned)list->counts << 10 |
-            (unsigned)list->accepts_inexact << 11 | (unsigned)list->folds_last << 12};
+            (unsigned)list->accepts_inexact << 11 | (unsigned)list->folds_last << 12 |
+            (unsigned)list->is_folder << 13};
     size_t n = sizeof(numbers) + sizeof(uint32_t) + list->separator.n;
 
     for (size_t i = 0; i < listing->view.n; i++) {

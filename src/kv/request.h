@@ -57,6 +57,7 @@ struct kv_list {
     bool allows_blind;   /* The same, even if the caller may read no key of the range */
     bool takes_row;      /* A single key with a small value is not encoded: the call gets its row */
     bool accepts_inexact; /* If the history cannot tell, some rows may be newer than the revision */
+    bool is_folder;       /* With `from`: the page before was of a folder */
 };
 
 struct kv_page {
@@ -70,8 +71,11 @@ struct kv_page {
     uint64_t revision; /* The rows are as of this revision */
     uint64_t present;  /* The store's revision, which is another if the request has named one */
     bool is_exact;
-    bool may_hide;   /* The caller may not read all keys that there can be in the range */
-    bool has_folded; /* See kv_list.folds_last */
+    bool may_hide;     /* The caller may not read all keys that there can be in the range */
+    bool has_folded;   /* See kv_list.folds_last */
+    bool is_folder;    /* The range is short enough to count as a read of each key: see folder.h */
+    struct blob *keys; /* Of a folder, for the calls that share the answer; or NULL */
+    size_t n_keys;
 };
 
 /* ---- Transactions of the form "if, then, else" ---- */

@@ -14,6 +14,7 @@
  * Rights may end meanwhile. So they are checked again before each command, and before an answer from reads. */
 #include "kv/txn.h"
 
+#include "kv/folder.h"
 #include "kv/kv.h"
 #include "kv/lease.h"
 
@@ -68,6 +69,7 @@ struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need)
     read->is_known = read->is_known && (read->values || !need->values) && read->keep >= need->keep;
     read->values = read->values || need->values;
     read->is_shown = read->is_shown || need->is_shown;
+    read->may_be_folder = read->may_be_folder || need->may_be_folder;
     read->keep = read->keep > need->keep ? read->keep : need->keep;
     return read;
 }
@@ -240,6 +242,22 @@ static enum kv_error answer_note(struct kv_call *call)
                                                                                  : error;
 }
 
+/* The last step, with the outcome of answer_note(). */
+static enum kv_step answer_end(struct kv_call *call, enum kv_error error)
+{
+    if (error != KV_OK) {
+        return plan_failed(call, error);
+    }
+    for (size_t i = 0; i < call->txn.n_reads; i++) {
+        const struct kv_read *read = call->txn.reads[i];
+        if (read->may_be_folder && read->is_shown && read->values && read->rows.n == read->count &&
+            read->count <= FOLDER_KEYS_MAX) {
+            folder_count(call, &read->rows);
+        }
+    }
+    return KV_STEP_DONE;
+}
+
 /* Rows that have come since the command was sent may be newer than a change of rights. */
 static enum kv_step committed_answer(struct kv_call *call)
 {
@@ -252,8 +270,7 @@ static enum kv_step committed_answer(struct kv_call *call)
             error = txn->reads[i]->skips_hidden ? KV_DENIED : error;
         }
     }
-    error = error == KV_OK ? answer_note(call) : error;
-    return error == KV_OK ? KV_STEP_DONE : plan_failed(call, error);
+    return answer_end(call, error == KV_OK ? answer_note(call) : error);
 }
 
 /* ---- Rebasing the reads to txn->before ---- */
@@ -473,8 +490,7 @@ static enum kv_step reads_answer(struct kv_call *call)
     if (stale_find(txn) && call->stale.index == 0) {
         return command_send(call);
     }
-    const enum kv_error error = answer_note(call);
-    return error == KV_OK ? KV_STEP_DONE : plan_failed(call, error);
+    return answer_end(call, answer_note(call));
 }
 
 /* Runs again after each change of the reads, since they may lead to another decision. That ends, because the

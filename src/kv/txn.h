@@ -44,6 +44,7 @@ struct kv_read {
     bool skips_hidden;     /* It leaves out what the caller may not read */
     bool tolerates_damage; /* See struct fetch */
     bool is_shown;         /* The answer has its keys */
+    bool may_be_folder;    /* See folder_is_asked() */
 
     bool is_known; /* The following are */
     struct kv_rows rows;

@@ -273,10 +273,12 @@ static bool reads_need(struct kv_call *call)
     }
     for (struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n && has_room;
          op++) {
-        has_room =
-            op->verb != TXN_GET_TREE ||
-            need(call, (struct kv_read){.span = op->span, .skips_hidden = true, .is_shown = true},
-                 &op->tree);
+        has_room = op->verb != TXN_GET_TREE || need(call,
+                                                    (struct kv_read){.span = op->span,
+                                                                     .skips_hidden = true,
+                                                                     .is_shown = true,
+                                                                     .may_be_folder = true},
+                                                    &op->tree);
     }
     return has_room;
 }

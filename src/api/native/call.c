@@ -25,6 +25,7 @@ void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query 
     struct runner *runner = runner_new(request, bytes, done);
     query = query != NULL ? query : &usual;
     runner->call.redirects = !forward_wanted(req, loop);
+    runner->call.peeks = query->peek || method_is(req, "HEAD");
     runner->call.freshness = (struct kv_freshness){.level = levels[query->level],
                                                    .is_bounded = query->stale_bounded,
                                                    .age_ms_max = query->stale_ms_max,

@@ -294,6 +294,7 @@ static void history_replied(struct request *request, const struct replica_operat
     versions = &operation->history->versions;
     if (versions->n == 0) {
         asked_of(request)->oldest = versions->oldest;
+        request->peeks = method_is(request->req, "HEAD");
         request->read_replied = record_replied;
         request_read(request);
         return;

@@ -81,9 +81,10 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct key_wait *wait
          "a duration of at most 10m, such as 500ms or 30s"},
         {.name = "raw", .kind = PARAMETER_FLAG, .at = MEMBER(query.raw)},
         {.name = "meta", .kind = PARAMETER_FLAG, .at = MEMBER(query.meta)},
+        {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(query.peek)},
     };
-    static const struct parameter_list parameters = {"level, max_stale, after, wait, raw and meta",
-                                                     list, sizeof(list) / sizeof(list[0])};
+    static const struct parameter_list parameters = {
+        "level, max_stale, after, wait, raw, meta and peek", list, sizeof(list) / sizeof(list[0])};
     char error_text[URI_ERROR_BYTES];
     uint64_t given;
 

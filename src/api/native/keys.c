@@ -115,7 +115,7 @@ static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, 
         return;
     }
     const struct tiers_record *record = NULL;
-    const int status = request_get(loop, key, key_len, &record);
+    const int status = request_get(loop, key, key_len, head || query->peek, &record);
     if (status != TIERS_PENDING) {
         value_answer(req, loop, query, head, key, key_len, status, record);
     } else if ((request = request_new_reading(req, loop)) != NULL) {

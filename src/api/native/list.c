@@ -71,9 +71,10 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
         {.name = "values", .kind = PARAMETER_FLAG, .at = MEMBER(values)},
         {"delimiter", PARAMETER_TEXT, MEMBER(delimiter), 1, LIST_DELIMITER_BYTES_MAX, NULL},
         {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
+        {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(usual.peek)},
     };
     static const struct parameter_list parameters = {
-        "prefix, next, limit, values, delimiter, revision, level and max_stale", list,
+        "prefix, next, limit, values, delimiter, revision, peek, level and max_stale", list,
         sizeof(list) / sizeof(list[0])};
 
     if (!query_read_by(&parameters, req, loop, query, ret_given)) {
@@ -194,6 +195,7 @@ static void list_answer(struct runner *runner)
         stpcpy(after, cursor->delimiter_len > 0 && !page->has_folded ? "],\"prefixes\":[]" : "]");
     if (page->more) {
         cursor->revision = page->revision;
+        cursor->is_folder = page->is_folder && !call->peeks;
         cursor->from_len = page->next.n;
         memcpy(cursor->from, page->next.at, page->next.n);
         end = stpcpy(end, ",\"next\":\"");
@@ -230,7 +232,8 @@ static void list_get(h2o_req_t *req, struct loop *loop)
                                .folds_last = true,
                                .bytes_enough = BYTES_MAX,
                                .bytes_max = SIZE_MAX,
-                               .skips_hidden = true});
+                               .skips_hidden = true,
+                               .is_folder = cursor->is_folder});
     runner_run(&list->runner);
 }
 

@@ -2,6 +2,8 @@
  *
  *   u8 version, u8 values, u64 revision, u16 limit, u16 prefix_len, u16 from_len, u8 delimiter_len,
  *   from, delimiter
+ *
+ * `values` is 0 without values, 1 with them, and 2 with those of a folder.
  */
 #include "api/native/list_cursor.h"
 
@@ -24,7 +26,7 @@ size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CU
 {
     unsigned char bytes[sizeof(struct head) + TIERS_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
     const struct head head = {.version = CURSOR_VERSION,
-                              .values = cursor->values,
+                              .values = cursor->values && cursor->is_folder ? 2 : cursor->values,
                               .revision = htole64(cursor->revision),
                               .limit = htole16((uint16_t)cursor->limit),
                               .prefix_len = htole16((uint16_t)cursor->prefix_len),
@@ -52,6 +54,7 @@ static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor
     *cursor = (struct list_cursor){.revision = le64toh(head.revision),
                                    .limit = le16toh(head.limit),
                                    .values = head.values != 0,
+                                   .is_folder = head.values == 2,
                                    .prefix_len = le16toh(head.prefix_len),
                                    .from_len = le16toh(head.from_len),
                                    .delimiter_len = head.delimiter_len};

@@ -135,6 +135,7 @@ static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room
         request->own = asked;
         request->key = asked->key;
         request->key_len = asked->key_len;
+        request->peeks = true; /* The first read has counted */
         request->read_replied = read_again;
         request_read(request);
     }
@@ -447,5 +448,6 @@ void value_answer_await(struct request *request, const struct uri_query *query, 
     request->own = asked;
     request->key = key;
     request->key_len = key_len;
+    request->peeks = head || query->peek;
     request->read_replied = read_replied;
 }

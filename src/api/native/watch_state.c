@@ -25,7 +25,7 @@ struct watch_state {
     struct part *parts; /* The last one first */
     watch_state_done done;
     void *owner;
-    bool more;
+    bool more, is_folder;
     size_t from_len; /* Where the next page begins */
     char from[TIERS_KEY_BYTES_MAX];
     unsigned char bytes[]; /* Of the keys */
@@ -66,6 +66,7 @@ static bool part_add(struct watch_state *state, const struct kv_page *page)
     memcpy(part->from, state->from, state->from_len);
     state->parts = part;
     state->more = page->more;
+    state->is_folder = page->is_folder;
     state->from_len = page->next.n;
     memcpy(state->from, page->next.at, page->next.n);
     return true;
@@ -168,7 +169,8 @@ void watch_state_next(struct watch_state *state, size_t keys_max, size_t bytes_m
     kv_range(&state->runner.call, &range,
              &(struct kv_list){.from = {state->from, state->from_len},
                                .bytes_enough = bytes_max,
-                               .bytes_max = SIZE_MAX});
+                               .bytes_max = SIZE_MAX,
+                               .is_folder = state->is_folder});
     runner_run(&state->runner);
 }
 

@@ -1,0 +1,194 @@
+/* Which reads of the three APIs count as accesses to their keys. */
+#include "unit/http/cold_fixture.h"
+
+/* "app/" to "app0", "all/" to "all0" */
+#define APP "\"key\":\"YXBwLw==\",\"range_end\":\"YXBwMA==\""
+#define ALL "\"key\":\"YWxsLw==\",\"range_end\":\"YWxsMA==\""
+
+static uint64_t hits_of(struct fixture *f)
+{
+    const struct tiers_stats stats = stats_of(f);
+
+    return stats.hits_hot + stats.hits_warm + stats.hits_cold;
+}
+
+/* An access may be counted after its answer, if a page of the index was not in memory. */
+static void hits_expect(struct fixture *f, uint64_t hits)
+{
+    WAIT_UNTIL(hits_of(f) >= hits);
+    assert_int_equal(hits_of(f), hits);
+}
+
+/* Asks over both versions of HTTP. The second request gets the answer of the first one, if that is shared. */
+static void expect_counted(struct fixture *f, const char *method, const char *path,
+                           const char *body, uint64_t n)
+{
+    const uint64_t before = hits_of(f);
+
+    print_message("%s %s %s\n", method, path, body != NULL ? body : "");
+    expect_status(f, method, path, body, 200);
+    hits_expect(f, before + 2 * n);
+}
+
+/* Follows the cursors. Returns the number of pages. */
+static unsigned pages_list(struct fixture *f, const char *first)
+{
+    char path[1024];
+    unsigned n = 0;
+
+    snprintf(path, sizeof(path), "%s", first);
+    for (bool more = true; more; n++) {
+        struct http_answer answer = run(f, HTTP_1_1, "GET", path, NULL);
+        const char *next = strstr(answer.body, "\"next\":\"");
+        assert_true(answer.status == 200 && n < 100);
+        if ((more = next != NULL)) {
+            next += strlen("\"next\":\"");
+            snprintf(path, sizeof(path), "/key?next=%.*s", (int)strcspn(next, "\""), next);
+        }
+        http_free(&answer);
+    }
+    return n;
+}
+
+/* Waits for that key of the initial state. */
+static void stream_read(struct fixture *f, const char *path, const char *last)
+{
+    const int fd = get_send(f, path, "Accept: text/event-stream\r\n");
+
+    free(raw_read_until(fd, last));
+    close(fd);
+}
+
+static struct fixture *start_with_folders(void **state)
+{
+    keys_write(*state, "app/", 20, 10);
+    keys_write(*state, "all/", 1001, 10);
+    return start(state);
+}
+
+static void a_complete_list_is_a_read_of_each_key(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+
+    expect_counted(f, "GET", "/key?prefix=app/", NULL, 20);
+    expect_counted(f, "GET", "/key?prefix=all/0", NULL, 1000);
+    expect_counted(f, "GET", "/key?prefix=app/&delimiter=1", NULL, 9);
+    expect_counted(f, "GET", "/watch?prefix=app/&initial", NULL, 20);
+    expect_counted(f, "GET", "/v1/kv/app/?recurse", NULL, 20);
+    expect_counted(f, "PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"app/\"}}]", 20);
+    expect_counted(f, "POST", "/v3/kv/range", "{" APP "}", 20);
+    expect_counted(f, "POST", "/v3/kv/range", "{" APP ",\"limit\":500,\"revision\":2}", 20);
+    expect_counted(f, "POST", "/v3/kv/txn", "{\"success\":[{\"request_range\":{" APP "}}]}", 20);
+}
+
+static void every_shared_answer_counts(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+
+    for (int i = 0; i < 40; i++) {
+        expect_status(f, "GET", "/key?prefix=app/", NULL, 200);
+    }
+    hits_expect(f, 80 * 20);
+}
+
+static void scans_and_lists_without_values_count_for_nothing(void **state)
+{
+    struct fixture *f = start_with_folders(state);
+
+    assert_int_equal(pages_list(f, "/key?prefix=all/"), 2);
+    assert_int_equal(pages_list(f, "/key?prefix=all/&limit=400"), 3);
+    stream_read(f, "/watch?prefix=all/&initial", "all/1000");
+    assert_int_equal(hits_of(f), 0);
+    expect_counted(f, "GET", "/key?prefix=all/&limit=2000", NULL, 0);
+    expect_counted(f, "GET", "/key?prefix=app/&values=false", NULL, 0);
+    expect_counted(f, "GET", "/v1/kv/all/?recurse", NULL, 0);
+    expect_counted(f, "GET", "/v1/kv/app/?keys", NULL, 0);
+    expect_counted(f, "POST", "/v3/kv/range", "{" ALL ",\"limit\":500}", 0);
+    expect_counted(f, "POST", "/v3/kv/range", "{" APP ",\"keys_only\":true}", 0);
+    expect_counted(f, "POST", "/v3/kv/range", "{" APP ",\"count_only\":true}", 0);
+    expect_counted(f, "POST", "/v3/kv/txn", "{\"success\":[{\"request_range\":{" ALL "}}]}", 0);
+    /* The last page: behind "all/0990", and from it on at a revision. Then "app/0001" alone. */
+    expect_counted(f, "POST", "/v3/kv/range",
+                   "{\"key\":\"YWxsLzA5OTAA\",\"range_end\":\"YWxsMA==\"}", 0);
+    expect_counted(f, "POST", "/v3/kv/range",
+                   "{\"key\":\"YWxsLzA5OTA=\",\"range_end\":\"YWxsMA==\",\"revision\":2}", 0);
+    expect_counted(f, "POST", "/v3/kv/range", "{\"key\":\"YXBwLzAwMDE=\",\"count_only\":true}", 0);
+}
+
+static void head_and_peek_move_nothing(void **state)
+{
+    static const char *const paths[] = {"/key?prefix=cold/00", "/key/cold/0001?raw",
+                                        "/key/cold/0002?level=consistent",
+                                        "/key/cold/0003?revision=1", "/key/cold/0004?after=0"};
+    struct fixture *f = *state;
+    char path[64];
+
+    cold_keys_write(f, "cold/", 600);
+    (void)start(state);
+    for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
+        snprintf(path, sizeof(path), "%s&peek", paths[i]);
+        expect_counted(f, "GET", path, NULL, 0);
+        expect_counted(f, "HEAD", paths[i], NULL, 0);
+    }
+    assert_true(cold_disk.reads > 0);
+    assert_int_equal(stats_of(f).promoted_hot_keys + stats_of(f).promoted_warm_keys, 0);
+    expect_counted(f, "GET", "/key/cold/0001", NULL, 1);
+}
+
+static void a_folder_counts_whole_if_its_bytes_need_several_answers(void **state)
+{
+    struct fixture *f = *state;
+
+    cold_keys_write(f, "wide/", 1001);
+    (void)start(state);
+    assert_int_equal(pages_list(f, "/key?prefix=wide/"), 2);
+    assert_int_equal(pages_list(f, "/key?prefix=wide/0&peek"), 2);
+    assert_int_equal(hits_of(f), 0);
+    assert_int_equal(pages_list(f, "/key?prefix=wide/0&limit=2000"), 2);
+    hits_expect(f, 1000);
+    stream_read(f, "/watch?prefix=wide/00&initial", "wide/0099");
+    hits_expect(f, 1100);
+}
+
+/* The limit makes it a question of its own, which no shared answer serves. */
+static bool needs_the_disk(struct fixture *f, unsigned folder)
+{
+    static unsigned limit = 100;
+    const unsigned before = cold_disk.reads;
+    char path[64];
+
+    snprintf(path, sizeof(path), "/key?prefix=cold/%03u&peek&limit=%u", folder,
+             100 + limit++ % 9000);
+    assert_int_equal(http_get_status(f->address, path), 200);
+    return cold_disk.reads != before;
+}
+
+static void a_folder_leaves_the_cold_disk_by_shared_answers_alone(void **state)
+{
+    struct fixture *f = *state;
+    unsigned folder = 0;
+    char path[64];
+
+    cold_keys_write(f, "cold/", 600);
+    (void)start(state);
+    while (!needs_the_disk(f, folder)) {
+        assert_true(++folder < 60);
+    }
+    snprintf(path, sizeof(path), "/key?prefix=cold/%03u&peek", folder);
+    assert_int_equal(http_get_status(f->address, path), 200);
+    *strchr(path, '&') = '\0';
+    WAIT_UNTIL(http_get_status(f->address, path) == 200 && !needs_the_disk(f, folder));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        COLD_TEST(a_complete_list_is_a_read_of_each_key),
+        COLD_TEST(every_shared_answer_counts),
+        COLD_TEST(scans_and_lists_without_values_count_for_nothing),
+        COLD_TEST(head_and_peek_move_nothing),
+        COLD_TEST(a_folder_counts_whole_if_its_bytes_need_several_answers),
+        COLD_TEST(a_folder_leaves_the_cold_disk_by_shared_answers_alone),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
