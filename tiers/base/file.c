@@ -118,9 +118,11 @@ int file_sync(int fd)
     return operation_allowed(&op) ? fsync(fd) : -1;
 }
 
-void file_write_back(int fd)
+int file_write_back(int fd)
 {
-    (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    int rv = sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    /* Other errors say that the system does not offer the call. */
+    return rv != 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT) ? -1 : 0;
 }
 
 int file_parent_sync(const char *path)

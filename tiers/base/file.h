@@ -34,8 +34,9 @@ int file_sync(int fd);
 int file_parent_sync(const char *path);
 /* Asks the kernel to write to the disk what was written to the file so far. First waits for the
  * writes that an earlier call began. So a large file reaches the disk in steps, and its final sync
- * does not hold up the syncs of others. A hint only: file_sync reports failures. */
-void file_write_back(int fd);
+ * does not hold up the syncs of others. Returns -1 if one of those earlier writes has failed, which
+ * a later sync does not report again. */
+int file_write_back(int fd);
 /* Reads up to `n_bytes`; returns less only at the end of the file. */
 ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset);
 

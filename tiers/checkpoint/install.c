@@ -163,13 +163,13 @@ static int segment_read(struct install *install)
         return fail(install, TIERS_CORRUPT,
                     "the checkpoint has parts of a cold segment in the wrong order");
     }
-    if (file_write(install->segment_fd, in + SEGMENT_PREFIX_BYTES, n, install->segment_end) != 0) {
+    const bool is_step =
+        install->segment_end / WRITE_BACK_BYTES != (install->segment_end + n) / WRITE_BACK_BYTES;
+    if (file_write(install->segment_fd, in + SEGMENT_PREFIX_BYTES, n, install->segment_end) != 0 ||
+        (is_step && file_write_back(install->segment_fd) != 0)) {
         int cause = errno;
         return fail(install, uring_status(cause), "cannot write cold segment %016llx: %s",
                     (unsigned long long)id, strerror(cause));
-    }
-    if (install->segment_end / WRITE_BACK_BYTES != (install->segment_end + n) / WRITE_BACK_BYTES) {
-        file_write_back(install->segment_fd);
     }
     install->segment_end += n;
     return 0;

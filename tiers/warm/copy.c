@@ -10,6 +10,7 @@
 #include "warm/item.h"
 #include "warm/private.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -194,8 +195,9 @@ static int fill_commit(struct warm_fill *fill)
     fill->bytes = 0;
     int error = txn != NULL ? warm_error(mdb_txn_commit(txn)) : 0;
     mdb_filehandle_t fd;
-    if (error == 0 && mdb_env_get_fd(fill->warm->env, &fd) == MDB_SUCCESS) {
-        file_write_back(fd);
+    if (error == 0 && mdb_env_get_fd(fill->warm->env, &fd) == MDB_SUCCESS &&
+        file_write_back(fd) != 0) {
+        error = warm_error(errno);
     }
     return error;
 }
