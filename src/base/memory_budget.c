@@ -2,10 +2,11 @@
  *
  *   memory = the program itself
  *          + an eighth for the kernel, the page cache, and what the allocator cannot return
+ *          + more page cache for the index
  *          + hot tier + buffers + waiting writes + cached log + loops
  *
  * Beyond a certain size, more room for buffers, waiting writes and the log brings no gain. The hot
- * tier gets the rest.
+ * tier gets six sevenths of the rest. So about a quarter of a large memory is left for the index.
  */
 #include "base/memory_budget.h"
 
@@ -15,6 +16,8 @@
 #define PROGRAM_BYTES (64 * MIB)
 /* For what each loop keeps: its stack, spare buffers, and the allocator's cache of its thread. */
 #define LOOP_BYTES (3 * MIB / 2)
+/* This part of what is left for the hot tier stays free for the pages of the index. */
+#define INDEX_DIVISOR 7
 
 struct share {
     uint64_t permille; /* Of the rest after the program and the eighth */
@@ -63,6 +66,7 @@ uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, ui
     part_fill(&budget->log_cache, &log_cache_share, left);
     const uint64_t others = budget->buffers.bytes + budget->operations.bytes +
                             budget->log_cache.bytes + loops * LOOP_BYTES;
-    part_fill(&budget->hot, &hot_share, without(left, others));
+    const uint64_t rest = without(left, others);
+    part_fill(&budget->hot, &hot_share, rest - rest / INDEX_DIVISOR);
     return (PROGRAM_BYTES + others + budget->hot.bytes) / 7 * 8;
 }

@@ -21,7 +21,7 @@ static void the_parts_and_a_reserve_fit_into_any_memory_that_is_not_tiny(void **
     }
 }
 
-static void more_memory_is_for_the_hot_tier(void **state)
+static void more_memory_is_for_the_hot_tier_and_the_index(void **state)
 {
     struct memory_budget small = {0}, large = {0};
     memory_budget_share(4096 * MIB, WRITE_BYTES, 2, &small);
@@ -29,7 +29,7 @@ static void more_memory_is_for_the_hot_tier(void **state)
     assert_int_equal(small.buffers.bytes, 256 * MIB);
     assert_int_equal(small.operations.bytes, 64 * MIB);
     assert_int_equal(small.log_cache.bytes, 16 * MIB);
-    assert_int_equal(large.hot.bytes - small.hot.bytes, 4096 * MIB / 8 * 7);
+    assert_int_equal(large.hot.bytes - small.hot.bytes, 4096 * MIB / 4 * 3);
 }
 
 static void only_the_hot_tier_pays_for_more_loops(void **state)
@@ -62,7 +62,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_parts_and_a_reserve_fit_into_any_memory_that_is_not_tiny),
-        cmocka_unit_test(more_memory_is_for_the_hot_tier),
+        cmocka_unit_test(more_memory_is_for_the_hot_tier_and_the_index),
         cmocka_unit_test(only_the_hot_tier_pays_for_more_loops),
         cmocka_unit_test(parts_that_are_set_stay_and_what_they_need_is_told),
         cmocka_unit_test(a_container_is_used_whole_and_a_machine_is_shared),
