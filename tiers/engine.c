@@ -23,6 +23,8 @@
 #include <stdio.h>
 
 #define EVENT_DETAIL_BYTES 512
+/* See generation_is_old. */
+#define BUSY_KEYS 2048
 
 /* ---- Clock, events, failure ---- */
 
@@ -174,6 +176,17 @@ void tiers_apply_begin(struct tiers *tiers, uint64_t index)
     tiers->applying.index = index;
 }
 
+/* Whether the active generation has waited long enough. While many keys keep coming, it may wait
+ * for more: the more keys a flush has, the more of them share a page. */
+static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
+{
+    const uint64_t interval_ms = tiers->options.flush_interval_ms;
+    const bool is_busy = dirty_active_keys(tiers->dirty) >= BUSY_KEYS &&
+                         now_ms - tiers->written_ms < interval_ms / 2;
+    return now_ms - dirty_active_opened_ms(tiers->dirty) >=
+           (is_busy ? tiers->flush_interval_busy_ms : interval_ms);
+}
+
 /* The applier closes large or old generations itself. So a late mover finds generations of about
  * equal size. If closing fails, the next group tries again. */
 static bool generation_close_if_due(struct tiers *tiers)
@@ -182,9 +195,12 @@ static bool generation_close_if_due(struct tiers *tiers)
     if (opened_ms == 0) {
         return false;
     }
-    if (dirty_active_bytes(tiers->dirty) < tiers->options.flush_bytes &&
-        dirty_active_keys(tiers->dirty) < warm_write_keys_max(tiers->warm) &&
-        engine_now_ms(tiers) - opened_ms < tiers->options.flush_interval_ms) {
+    const uint64_t bytes = dirty_active_bytes(tiers->dirty);
+    tiers->written_ms = engine_now_ms(tiers);
+    if (bytes < tiers->options.flush_bytes &&
+        !warm_write_is_full(tiers->warm, dirty_active_keys(tiers->dirty),
+                            (double)bytes / (double)tiers->options.flush_bytes) &&
+        !generation_is_old(tiers, tiers->written_ms)) {
         return false;
     }
     return dirty_freeze(tiers->dirty, &tiers->applying) == 0;
@@ -386,9 +402,8 @@ int engine_freeze(struct tiers *tiers, bool force)
     tiers_position_durable(tiers, &durable);
     pthread_mutex_lock(&tiers->apply_mutex);
     uint64_t opened_ms = dirty_active_opened_ms(tiers->dirty);
-    bool due = opened_ms == 0
-                   ? tiers->applying.index != durable.index
-                   : force || engine_now_ms(tiers) - opened_ms >= tiers->options.flush_interval_ms;
+    bool due = opened_ms == 0 ? tiers->applying.index != durable.index
+                              : force || generation_is_old(tiers, engine_now_ms(tiers));
     int error = 0;
     if (tiers->apply_error != 0) {
         error = tiers->apply_error;

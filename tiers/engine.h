@@ -113,6 +113,8 @@ struct tiers {
     struct warm_read *apply_read;
     struct tiers_preload *preloads; /* The open ones */
     size_t n_preloaded;             /* Keys and ranges in all of them */
+    uint64_t written_ms; /* When the last group ended, if the active generation has keys */
+    uint64_t flush_interval_busy_ms;
     bool apply_group;
     int apply_error; /* A group failed half-way: its generation must never be flushed */
     /* See tiers_apply_observe. NULL: nobody observes */

@@ -26,18 +26,19 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define HOT_BYTES_DEFAULT         (64ull << 20)
-#define WARM_BYTES_DEFAULT        (1ull << 30)
-#define BYTES_MIN                 (1ull << 20)
-#define SEGMENT_BYTES_DEFAULT     (256ull << 20)
-#define SEGMENT_BYTES_MIN         (64ull << 10)
-#define FLUSH_BYTES_MAX           (16ull << 20)
-#define FLUSH_BYTES_MIN           (256ull << 10)
-#define FLUSH_INTERVAL_MS_DEFAULT 1000
-#define READ_DEPTH_DEFAULT        64
-#define READ_DEPTH_MAX            4096
-#define READER_THREADS_DEFAULT    32
-#define READER_THREADS_MAX        256
+#define HOT_BYTES_DEFAULT              (64ull << 20)
+#define WARM_BYTES_DEFAULT             (1ull << 30)
+#define BYTES_MIN                      (1ull << 20)
+#define SEGMENT_BYTES_DEFAULT          (256ull << 20)
+#define SEGMENT_BYTES_MIN              (64ull << 10)
+#define FLUSH_BYTES_MAX                (16ull << 20)
+#define FLUSH_BYTES_MIN                (256ull << 10)
+#define FLUSH_INTERVAL_MS_DEFAULT      1000
+#define FLUSH_INTERVAL_BUSY_MS_DEFAULT 8000
+#define READ_DEPTH_DEFAULT             64
+#define READ_DEPTH_MAX                 4096
+#define READER_THREADS_DEFAULT         32
+#define READER_THREADS_MAX             256
 /* Per reader, which has a buffer for each. Further reads wait in its queue */
 #define DISK_DEPTH_MAX         128
 #define HEAT_COUNTERS_MIN      (1ull << 16)
@@ -47,10 +48,6 @@
 /* The heat sketch may take this much beside hot_bytes. The rest counts as hot bytes, of which it
  * may take about an eighth. */
 #define HEAT_BYTES_FREE (4ull << 20)
-/* The index pages that a flush changes may take this much beside hot_bytes, or a part of hot_bytes
- * if that is more. */
-#define FLUSH_PAGES_BYTES_FREE (16ull << 20)
-#define FLUSH_PAGES_BYTES_MAX  (64ull << 20)
 
 /* Cold records under way take at most this part of hot_bytes, however many readers there are. */
 #define READ_BYTES_SHARE    8
@@ -67,7 +64,7 @@ void tiers_options_init(struct tiers_options *options)
         .hot_bytes = HOT_BYTES_DEFAULT, .warm_bytes = WARM_BYTES_DEFAULT, .policy = POLICY_DEFAULT};
 }
 
-/* A flush changes up to one page for each record, and LMDB keeps changed pages in memory. So the
+/* The records of a flush stay in memory until it ends. So the
  * size of a flush depends on the memory that the engine may use. */
 static uint64_t flush_bytes_default(uint64_t hot_bytes)
 {
@@ -261,9 +258,7 @@ static uint64_t beyond(uint64_t bytes, uint64_t free_bytes)
 static int memory_open(struct tiers *tiers, char *error_text, size_t error_text_size)
 {
     const struct tiers_options *options = &tiers->options;
-    uint64_t pages_bytes = options->hot_bytes / FLUSH_PAGES_DIVISOR;
-    pages_bytes = pages_bytes < FLUSH_PAGES_BYTES_MAX ? pages_bytes : FLUSH_PAGES_BYTES_MAX;
-    warm_write_memory_set(tiers->warm, pages_bytes);
+    warm_write_bytes_set(tiers->warm, options->hot_bytes / FLUSH_PAGES_DIVISOR);
     struct hot_options hot_options = {.bytes = options->hot_bytes, .policy = policy_first(options)};
     tiers->heat = heat_new(heat_counters(options));
     int error = tiers->heat == NULL ? TIERS_NO_MEMORY : 0;
@@ -271,8 +266,7 @@ static int memory_open(struct tiers *tiers, char *error_text, size_t error_text_
         error = hot_open(&hot_options, &tiers->hot);
     }
     if (error == 0) {
-        hot_reserve(tiers->hot, beyond(heat_bytes(tiers->heat), HEAT_BYTES_FREE) +
-                                    beyond(pages_bytes, FLUSH_PAGES_BYTES_FREE));
+        hot_reserve(tiers->hot, beyond(heat_bytes(tiers->heat), HEAT_BYTES_FREE));
     }
     if (error == 0) {
         error = dirty_open(&tiers->dirty);
@@ -375,6 +369,9 @@ static int fetching_open(struct tiers *tiers)
 static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_size)
 {
     struct tiers_options *options = &tiers->options;
+    tiers->flush_interval_busy_ms = options->flush_interval_ms != 0
+                                        ? options->flush_interval_ms
+                                        : FLUSH_INTERVAL_BUSY_MS_DEFAULT;
     int error = options_complete(options, error_text, error_text_size);
     if (error == 0) {
         error = folder_make(options->warm_dir, error_text, error_text_size);

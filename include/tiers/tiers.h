@@ -191,12 +191,15 @@ struct tiers_options {
     uint64_t warm_map_bytes;
     uint64_t cold_segment_bytes; /* Size at which the engine begins a new segment. 0: 256 MiB */
     /* A flush writes at most this many bytes, or the keys that change a certain number of pages of
-     * the index: as many as fit into a 32nd of hot_bytes, 4096 to 16384. It begins once half of
-     * either has gathered. 0: a sixteenth of hot_bytes, 256 KiB to 16 MiB. */
+     * the index: as many as fit into a 32nd of hot_bytes, 4096 to 16384. That number does not hold
+     * if flush_bytes have a key for each page of the index. A flush begins once half of either has
+     * gathered. 0: a sixteenth of hot_bytes, 256 KiB to 16 MiB. */
     uint64_t flush_bytes;
     /* Unflushed bytes above which tiers_apply_ready is false. 0: half of hot_bytes */
     uint64_t dirty_bytes_max;
-    uint32_t flush_interval_ms; /* A flush begins when a write has waited this long. 0: 1000 */
+    /* A flush begins when a write has waited this long. 0: 1000, or up to 8000 while thousands of
+     * keys wait and more keep coming */
+    uint32_t flush_interval_ms;
     /* Reads in progress per tiers_reader: this many from the SSD, and as many from the cold disk.
      * 0: 64. At most 4096 */
     uint32_t read_depth_max;

@@ -276,7 +276,8 @@
       "Size at which a file of the cold tier is finished and a new one begins.",                   \
       "Lower it to let compaction work in smaller steps.")                                         \
     X(ms, flush_interval, "1s", 10, 600000, EXPERT, MORE,                                          \
-      "Age at which writes are flushed from memory to the warm tier.",                             \
+      "Age at which writes are flushed from memory to the warm tier. Unless you set it, "          \
+      "up to 8s while thousands of keys wait and more keep coming.",                               \
       "Raise it to flush keys that change often only once. A restart then replays more of the "    \
       "log.")                                                                                      \
     X(bytes, flush_bytes, "32MiB", 65536, 1099511627776, EXPERT, MORE,                             \

@@ -134,7 +134,10 @@ int storage_open(struct storage *storage, const struct config *config,
     options.cold_segment_bytes = config->cold_segment_bytes;
     options.flush_bytes = config->flush_bytes;
     options.dirty_bytes_max = place->dirty_bytes_max;
-    options.flush_interval_ms = (uint32_t)config->flush_interval;
+    /* With the default, the engine may wait longer under load. */
+    if (config->sources[CONFIG_SETTING_flush_interval] != CONFIG_FROM_DEFAULT) {
+        options.flush_interval_ms = (uint32_t)config->flush_interval;
+    }
     options.read_depth_max = (uint32_t)config->disk_reads_in_flight_max;
     options.warm_reader_threads = (uint32_t)config->warm_reader_threads;
     options.direct_io = config->direct_io;

@@ -12,6 +12,7 @@
 
 #include "base/prefetch.h"
 #include "mover/private.h"
+#include "warm/spill.h"
 
 #include <assert.h>
 
@@ -26,6 +27,7 @@
 struct flushed {
     uint64_t keys;
     uint64_t bytes; /* Of keys and values */
+    struct warm_spill spill;
 };
 
 static int record_flush(struct warm_write *write, const struct tiers_record *record)
@@ -70,9 +72,14 @@ static int generation_flush(struct warm_write *write, struct dirty_generation *g
             error = record_flush(write, records[i]);
             n = 1;
         }
-        flushed->keys += n;
+        uint64_t bytes = 0;
         for (size_t end = i + n; i < end; i++) {
-            flushed->bytes += records[i]->key_len + records[i]->value_len;
+            bytes += records[i]->key_len + records[i]->value_len;
+        }
+        flushed->keys += n;
+        flushed->bytes += bytes;
+        if (error == 0 && n > 0) {
+            error = warm_spill_if_due(write, &flushed->spill, records[i - 1]->space, bytes);
         }
     }
     return error;
@@ -116,6 +123,25 @@ static int batch_write(struct tiers *tiers, const struct flush_batch *batch,
         *ret_flushed = flushed;
     }
     return error;
+}
+
+/* LMDB reuses the pages that a transaction has freed only after another one. Without this small
+ * one, the file would have to hold the pages of two large flushes beside the index. */
+static int pages_release(struct tiers *tiers)
+{
+    struct warm_write *write = NULL;
+    struct tiers_position position;
+    warm_position(tiers->warm, &position);
+    int error = warm_write_begin(tiers->warm, &write);
+    if (error) {
+        return error;
+    }
+    error = warm_set_position(write, &position);
+    if (error) {
+        warm_write_abort(write);
+        return error;
+    }
+    return warm_write_commit(write);
 }
 
 /* Marks the records clean, in small batches that fit into the processor's cache. */
@@ -206,7 +232,11 @@ int mover_flush_run(struct mover *mover, bool force)
     int closing = engine_freeze(tiers, force);
     for (mover_gather(mover, n_max, &batch); batch.n > 0; mover_gather(mover, n_max, &batch)) {
         struct flushed flushed;
-        int error = batch_write(tiers, &batch, &flushed);
+        int error = mover->flushes.was_large ? pages_release(tiers) : 0;
+        if (error == 0) {
+            error = batch_write(tiers, &batch, &flushed);
+        }
+        mover->flushes.was_large = error == 0 && batch.pages > warm_write_pages_max(tiers->warm);
         if (error == 0) {
             batch_done(mover, &batch, &flushed);
             flush_succeeded(mover);

@@ -36,9 +36,9 @@ struct warm {
     struct tiers_position opened_at;
     uint64_t page_bytes;
     uint64_t map_bytes;
-    uint64_t write_memory_bytes; /* See warm_write_memory_set */
-    _Atomic uint64_t commits;    /* See warm_read_refresh */
-    atomic_bool compresses;      /* See warm_compression_begin */
+    uint64_t write_bytes;     /* See warm_write_bytes_set */
+    _Atomic uint64_t commits; /* See warm_read_refresh */
+    atomic_bool compresses;   /* See warm_compression_begin */
     struct warm_dictionaries dictionaries;
     /* These three belong to the writer. */
     bool dictionaries_due; /* The next commit must write their row */

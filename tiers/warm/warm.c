@@ -101,9 +101,10 @@ int warm_usage_measure(struct warm *warm, MDB_txn *txn, struct warm_usage *usage
     usage->map_bytes = warm->map_bytes;
     uint64_t disk_bytes = warm_disk_free_bytes(warm);
     uint64_t map_bytes = warm->map_bytes - usage->used_bytes;
+    uint64_t free_bytes = disk_bytes < map_bytes ? disk_bytes : map_bytes;
     usage->write_pages_max =
-        warm_write_limit_pages(warm->write_memory_bytes,
-                               disk_bytes < map_bytes ? disk_bytes : map_bytes, warm->page_bytes);
+        warm_write_limit_pages(warm->write_bytes, free_bytes, warm->page_bytes);
+    usage->write_sharing_keys = warm_write_limit_sharing(index_pages, free_bytes, warm->page_bytes);
     usage->write_keys_max = warm_write_limit_keys(usage->write_pages_max, index_pages, keys);
     return 0;
 }

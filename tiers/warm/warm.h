@@ -57,13 +57,14 @@ struct warm_sums {
 struct warm_usage {
     uint64_t used_bytes; /* Without free pages */
     uint64_t file_bytes;
-    uint64_t map_bytes;       /* file_bytes cannot exceed it */
-    uint64_t keys;            /* In both spaces */
-    uint64_t cold_keys;       /* Keys with a cold value */
-    uint64_t cold_live_bytes; /* Of the records that these keys point to */
-    size_t write_keys_max;    /* See warm_write_keys_max */
-    uint64_t write_pages_max; /* See warm_write_pages_max */
-    uint64_t user_leaf_bytes; /* Size of all leaf pages of the tree "user" */
+    uint64_t map_bytes;          /* file_bytes cannot exceed it */
+    uint64_t keys;               /* In both spaces */
+    uint64_t cold_keys;          /* Keys with a cold value */
+    uint64_t cold_live_bytes;    /* Of the records that these keys point to */
+    size_t write_keys_max;       /* See warm/write_limit.h */
+    uint64_t write_sharing_keys; /* The same */
+    uint64_t write_pages_max;    /* See warm_write_pages_max */
+    uint64_t user_leaf_bytes;    /* Size of all leaf pages of the tree "user" */
     struct warm_sums sums; /* Too low until the sweep has counted an index of an earlier release */
 };
 
@@ -93,14 +94,15 @@ void warm_usage(struct warm *warm, struct warm_usage *ret_usage);
 /* Any thread. Allocated bytes of the file beyond its used pages. LMDB uses them before the file
  * grows. */
 uint64_t warm_free_bytes(struct warm *warm);
-/* Any thread. A generation closes when it has this many keys: see warm/write_limit.h. A group is never
- * divided for it, and a flush may take several generations. */
-size_t warm_write_keys_max(struct warm *warm);
+/* Any thread. Whether a generation closes, which has this many keys in that share of the bytes that it may
+ * have: see warm/write_limit.h. A group is never divided for it, and a flush may take several
+ * generations. */
+bool warm_write_is_full(struct warm *warm, size_t keys, double share);
 /* Any thread. Index pages that a transaction of several generations may change. */
 uint64_t warm_write_pages_max(struct warm *warm);
-/* Memory that the changed pages of a transaction may take, from the next commit on. The least is 16
+/* Size of the pages that a transaction may change, from the next commit on. The least is 16
  * MiB, which is also the default. Call it before other threads use the index. */
-void warm_write_memory_set(struct warm *warm, uint64_t bytes);
+void warm_write_bytes_set(struct warm *warm, uint64_t bytes);
 /* For simulations: commits skip their fsync from now on. */
 void warm_sync_skip(struct warm *warm);
 uint64_t warm_page_bytes(const struct warm *warm);

@@ -172,17 +172,18 @@ int warm_write_cursor(struct warm_write *write, enum tiers_space space, MDB_curs
     return warm_error(rc);
 }
 
-void warm_write_memory_set(struct warm *warm, uint64_t bytes)
+void warm_write_bytes_set(struct warm *warm, uint64_t bytes)
 {
-    warm->write_memory_bytes = bytes;
+    warm->write_bytes = bytes;
 }
 
-size_t warm_write_keys_max(struct warm *warm)
+bool warm_write_is_full(struct warm *warm, size_t keys, double share)
 {
     pthread_mutex_lock(&warm->mutex);
-    size_t n = warm->usage.write_keys_max;
+    bool is_full = keys >= warm->usage.write_keys_max &&
+                   (double)keys < share * (double)warm->usage.write_sharing_keys;
     pthread_mutex_unlock(&warm->mutex);
-    return n;
+    return is_full;
 }
 
 uint64_t warm_write_pages_max(struct warm *warm)

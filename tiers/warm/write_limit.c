@@ -9,10 +9,10 @@
  * log. */
 #define FREE_SPACE_DIVISOR 4
 
-uint64_t warm_write_limit_pages(uint64_t memory_bytes, uint64_t free_bytes, uint64_t page_bytes)
+uint64_t warm_write_limit_pages(uint64_t bytes, uint64_t free_bytes, uint64_t page_bytes)
 {
     uint64_t room = free_bytes / FREE_SPACE_DIVISOR;
-    uint64_t pages = (memory_bytes < room ? memory_bytes : room) / page_bytes;
+    uint64_t pages = (bytes < room ? bytes : room) / page_bytes;
     pages = pages < WARM_WRITE_PAGES_MAX ? pages : WARM_WRITE_PAGES_MAX;
     return pages > WARM_WRITE_PAGES_MIN ? pages : WARM_WRITE_PAGES_MIN;
 }
@@ -36,4 +36,9 @@ size_t warm_write_limit_keys(uint64_t pages_max, uint64_t index_pages, uint64_t 
         n *= STEP;
     }
     return (size_t)n;
+}
+
+uint64_t warm_write_limit_sharing(uint64_t index_pages, uint64_t free_bytes, uint64_t page_bytes)
+{
+    return index_pages <= free_bytes / FREE_SPACE_DIVISOR / page_bytes ? index_pages : UINT64_MAX;
 }

@@ -179,7 +179,7 @@ static void keys_in_groups_do_not_mislead_the_sample(void **state)
     }
 }
 
-/* LMDB keeps each of these pages in memory during the transaction. */
+/* LMDB writes each of these pages anew. */
 static void the_pages_that_change_are_estimated_well(void **state)
 {
     struct fixture *f = *state;

@@ -1,0 +1,25 @@
+/* Bounds the memory of a write transaction, however many pages it changes. Mover thread.
+ *
+ * LMDB keeps changed pages in memory until it has 512 MiB of them. Then it *spills*: it writes some to
+ * their new places in the file, where nothing durable refers to them before the commit. This module
+ * makes it spill every few MiB. With keys in order that costs no further write, because they do not
+ * come back to a page. It also begins to write those pages to the disk: the kernel cannot reclaim
+ * them before. */
+#ifndef TIERS_WARM_SPILL_H
+#define TIERS_WARM_SPILL_H
+
+#include "warm/warm.h"
+
+#define WARM_SPILL_BYTES (4u << 20)
+
+/* Zeros at the beginning of a transaction. */
+struct warm_spill {
+    uintptr_t page; /* That was changed last */
+    uint64_t bytes; /* Changed since the last spill, estimated */
+};
+
+/* Call it after a put or a delete in that space, which has added about `bytes`. Errors as for a put. */
+int warm_spill_if_due(struct warm_write *write, struct warm_spill *spill, enum tiers_space space,
+                      uint64_t bytes);
+
+#endif
