@@ -50,16 +50,10 @@ bool fetch_list_add(struct fetch_list *list, const void *key, size_t key_len,
     return true;
 }
 
-static int places_compare(const struct cold_location *a, const struct cold_location *b)
-{
-    return a->segment != b->segment ? (a->segment > b->segment) - (a->segment < b->segment)
-                                    : (a->offset > b->offset) - (a->offset < b->offset);
-}
-
 static int fetch_keys_compare(const void *a, const void *b)
 {
-    return places_compare(&(*(struct fetch_key *const *)a)->location,
-                          &(*(struct fetch_key *const *)b)->location);
+    return cold_location_compare(&(*(struct fetch_key *const *)a)->location,
+                                 &(*(struct fetch_key *const *)b)->location);
 }
 
 /* Also drops the keys that are there twice. */
@@ -69,7 +63,7 @@ static void list_sort(struct fetch_list *list)
     size_t n = 0;
     for (size_t i = 0; i < list->n; i++) {
         struct fetch_key *key = list->keys[i];
-        if (n > 0 && places_compare(&list->keys[n - 1]->location, &key->location) == 0) {
+        if (n > 0 && cold_location_compare(&list->keys[n - 1]->location, &key->location) == 0) {
             list->bytes -= key_charge(key->key_len);
             free(key);
         } else {
@@ -86,7 +80,7 @@ static size_t list_next(const struct fetch_list *list)
     size_t low = 0;
     for (size_t high = list->n; low < high;) {
         const size_t middle = low + (high - low) / 2;
-        if (places_compare(&list->keys[middle]->location, &list->head) <= 0) {
+        if (cold_location_compare(&list->keys[middle]->location, &list->head) <= 0) {
             low = middle + 1;
         } else {
             high = middle;

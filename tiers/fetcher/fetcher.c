@@ -184,6 +184,7 @@ static size_t batch_fetch(struct fetcher *fetcher, bool kept, unsigned seeks_max
                                      depth < FETCH_BATCH_KEYS_MAX ? depth : FETCH_BATCH_KEYS_MAX,
                                      seeks_max, keys);
     reader->quiet = kept; /* Nobody has asked for these values, so they gain no heat */
+    cold_reader_hold(reader->cold_reader);
     for (size_t i = 0; i < n; i++) {
         const struct tiers_record *record = NULL;
         reads[i] = (struct tiers_read){.done = read_done, .owner = &batch};
@@ -196,6 +197,7 @@ static size_t batch_fetch(struct fetcher *fetcher, bool kept, unsigned seeks_max
         }
         free(keys[i]);
     }
+    cold_reader_flush(reader->cold_reader);
     while (batch.n_pending > 0) {
         reader_operations_wait(reader);
     }

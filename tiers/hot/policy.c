@@ -29,6 +29,7 @@ void hot_policy_tell_hits(struct hot_policy *policy)
         }
         struct hot_policy_instance *instance = instance_of(policy, entry);
         entry->policy_time = ++policy->time;
+        entry->was_read = true;
         instance->type->hit(instance->policy, &entry->node);
     }
     policy->n_hits = 0;

@@ -11,7 +11,7 @@ struct hot_walk {
 };
 
 /* Runs under the lock of a shard, so it must be short and take no lock. The record is borrowed.
- * `was_read`: a read has brought its key into the hot tier, and not a write. */
+ * `was_read`: its key was read. Hits on the newest records may go unnoticed. */
 typedef void (*hot_walk_visit)(void *context, uint64_t hash, const struct tiers_record *record,
                                bool was_read);
 

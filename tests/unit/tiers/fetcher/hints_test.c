@@ -148,6 +148,21 @@ static void keys_that_stay_hot_are_named_again_and_an_idle_engine_is_silent(void
     assert_int_equal(store_read(follower, 0, USED), 0);
 }
 
+/* Few hits in memory count as heat, and new keys have none. */
+static void new_keys_in_memory_are_named_only_if_they_are_read(void **state)
+{
+    for (size_t i = 0; i < 1000; i++) {
+        model_delete_group(leader->tiers, leader->model, i);
+    }
+    model_put_range(leader->tiers, leader->model, 0, 1000, 10);
+    assert_int_equal(tiers_flush(leader->tiers), 0);
+    relay(15000, true);
+    assert_int_equal(fixture_stats(follower).hints_received, 0);
+    assert_int_equal(store_read(leader, 0, 1000), 0);
+    relay(3000, true);
+    assert_in_range(fixture_stats(follower).hints_received, 700, 1000);
+}
+
 static void an_engine_gathers_hints_only_while_somebody_takes_them(void **state)
 {
     for (unsigned round = 0; round < 3; round++) {
@@ -182,7 +197,7 @@ static void cold_values_are_read_once_and_in_the_order_of_the_disk(void **state)
     print_message("%u reads\n", disk.n);
     assert_int_equal(fixture_stats(follower).fetched_keys, 500);
     assert_int_equal(disk.backwards, 0);
-    assert_true(disk.n <= 500 / 5);
+    assert_true(disk.n <= 500 / 25);
 }
 
 /* Returns the percent of the disk's time that hints for 80 scattered values take. */
@@ -291,6 +306,7 @@ int main(void)
         BOTH(a_follower_brings_up_what_the_leader_reads),
         BOTH(a_follower_that_missed_hints_catches_up_although_nobody_reads),
         BOTH(keys_that_stay_hot_are_named_again_and_an_idle_engine_is_silent),
+        BOTH(new_keys_in_memory_are_named_only_if_they_are_read),
         ONE(an_engine_gathers_hints_only_while_somebody_takes_them),
         ONE(a_hint_gives_its_heat_and_no_further_hint),
         ONE(cold_values_are_read_once_and_in_the_order_of_the_disk),
