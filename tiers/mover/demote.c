@@ -73,7 +73,9 @@ bool mover_demote_due(struct mover *mover)
         demotion->exhausted_bytes = 0;
     }
     if (demotion->exhausted_bytes != 0) {
-        if (usage.used_bytes <= demotion->exhausted_bytes + budget / 16) {
+        /* A round looks at all keys, so its cost grows with the bytes that cannot leave. */
+        uint64_t staying = demotion->exhausted_bytes > budget ? demotion->exhausted_bytes : budget;
+        if (usage.used_bytes <= demotion->exhausted_bytes + staying / 16) {
             return false;
         }
         demotion->exhausted_bytes = 0;

@@ -14,11 +14,14 @@
 
 /* Each warning as a line. */
 static char warnings[8192];
+/* Rounds of demotion that have found nothing to move. */
+static unsigned rounds_in_vain;
 
 static void warning_note(void *context, enum tiers_event_level level, const char *event,
                          const char *detail)
 {
     const size_t length = strlen(warnings);
+    rounds_in_vain += strcmp(event, "warm_over_budget") == 0;
     if (level == TIERS_EVENT_WARNING && strncmp(event, "keep_warm", strlen("keep_warm")) == 0) {
         snprintf(warnings + length, sizeof(warnings) - length, "%s: %s\n", event, detail);
     }
@@ -38,6 +41,7 @@ static int set_up(void **state)
     struct fixture *f = *state = store_new();
     f->options.on_event = warning_note;
     warnings[0] = '\0';
+    rounds_in_vain = 0;
     return 0;
 }
 
@@ -151,6 +155,23 @@ static void values_beyond_the_budget_stay_with_one_warning_and_the_mover_rests(v
     assert_int_equal(fixture_stats(f).keep_warm_over_budget, 0);
 }
 
+/* Each round looks at all keys. So rounds must become rarer while the keys become more. */
+static void values_that_grow_far_beyond_the_budget_cause_few_rounds_of_demotion(void **state)
+{
+    struct fixture *f = *state;
+    KEEP(f, PREFIX("key/"));
+    f->options.warm_bytes = 1u << 20;
+    fixture_open(f, false);
+    model_put_range(f->tiers, f->model, 0, 1000, 8000);
+    for (size_t i = 1000; i < 1400; i += 10) {
+        model_put_range(f->tiers, f->model, i, i + 10, 8000);
+        assert_int_equal(tiers_flush(f->tiers), 0);
+        fixture_settle(f);
+    }
+    assert_in_range(rounds_in_vain, 1, 8);
+    assert_int_equal(fixture_stats(f).cold_keys, 0);
+}
+
 static void a_prefix_that_misses_its_keys_by_a_slash_or_a_star_gets_advice(void **state)
 {
     struct fixture *f = *state;
@@ -186,6 +207,7 @@ int main(void)
         TEST(cold_values_return_without_gaining_heat_when_their_prefix_is_added),
         TEST(a_value_on_its_way_up_undoes_no_write_and_no_delete),
         TEST(values_beyond_the_budget_stay_with_one_warning_and_the_mover_rests),
+        TEST(values_that_grow_far_beyond_the_budget_cause_few_rounds_of_demotion),
         TEST(a_prefix_that_misses_its_keys_by_a_slash_or_a_star_gets_advice),
         TEST(an_empty_prefix_is_refused),
     };
