@@ -343,17 +343,18 @@ static void the_printed_configuration_loads_back_to_the_same(void **unused)
     if (config_load(&again, 3, argv, &action, error_text, sizeof(error_text)) != 0) {
         fail_msg("%s", error_text);
     }
-#define SAME_text(field)    assert_string_equal(again.field, loaded.config.field)
-#define SAME_list(field)    assert_string_equal(again.field, loaded.config.field)
-#define SAME_figures(field) assert_string_equal(again.field, loaded.config.field)
-#define SAME_choice(field)  assert_string_equal(again.field, loaded.config.field)
-#define SAME_u64(field)     assert_true(again.field == loaded.config.field)
-#define SAME_bytes(field)   assert_true(again.field == loaded.config.field)
-#define SAME_share          SAME_bytes
-#define SAME_fraction       SAME_bytes
-#define SAME_ms(field)      assert_true(again.field == loaded.config.field)
-#define SAME_flag(field)    assert_true(again.field == loaded.config.field)
-#define X(type, field, ...) SAME_##type(field);
+#define SAME_text(field)     assert_string_equal(again.field, loaded.config.field)
+#define SAME_list(field)     assert_string_equal(again.field, loaded.config.field)
+#define SAME_prefixes(field) assert_string_equal(again.field, loaded.config.field)
+#define SAME_figures(field)  assert_string_equal(again.field, loaded.config.field)
+#define SAME_choice(field)   assert_string_equal(again.field, loaded.config.field)
+#define SAME_u64(field)      assert_true(again.field == loaded.config.field)
+#define SAME_bytes(field)    assert_true(again.field == loaded.config.field)
+#define SAME_share           SAME_bytes
+#define SAME_fraction        SAME_bytes
+#define SAME_ms(field)       assert_true(again.field == loaded.config.field)
+#define SAME_flag(field)     assert_true(again.field == loaded.config.field)
+#define X(type, field, ...)  SAME_##type(field);
     CONFIG_TABLE(X)
 #undef X
     config_close(&again);
