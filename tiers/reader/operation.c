@@ -138,8 +138,10 @@ static int warm_submit(struct operation *operation)
 {
     struct tiers_reader *reader = operation->reader;
     operation->stage = STAGE_WARM;
-    operation->job =
-        (struct reader_job){.inbox = &reader->inbox, .run = warm_run, .returned = warm_returned};
+    operation->job = (struct reader_job){.inbox = &reader->inbox,
+                                         .run = warm_run,
+                                         .returned = warm_returned,
+                                         .page = reader->residency.missing};
     if (!reader_pool_submit(reader->tiers->reader_pool, &operation->job)) {
         return TIERS_BUSY;
     }

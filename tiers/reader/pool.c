@@ -6,6 +6,9 @@
  * Long jobs have a queue of their own, and wait there while half of the threads have one. So do
  * jobs for the cold disk, with a quarter.
  *
+ * Switching threads costs more than a look-up. So a thread takes up to PAGES_AT_ONCE jobs that name
+ * their page, if that many wait. It has the kernel read all pages at once, and returns the jobs together.
+ *
  * Failures: if a thread cannot be started, the others do its work; without any thread the submit
  * fails. */
 #include "reader/pool.h"
@@ -13,7 +16,10 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
+
+#define PAGES_AT_ONCE 8
 
 struct worker {
     struct reader_pool *pool;
@@ -32,9 +38,11 @@ struct reader_pool {
     pthread_mutex_t mutex;
     pthread_cond_t cond;
     struct job_queue jobs;
+    struct job_queue page_jobs;
     struct job_queue long_jobs;
     struct job_queue cold_jobs;
-    size_t n_queued;
+    size_t n_queued; /* Jobs. Those that a thread will take together count as one */
+    size_t n_page_jobs;
     size_t n_idle;
     bool stop;
     size_t n_workers;
@@ -59,14 +67,15 @@ void reader_inbox_close(struct reader_inbox *inbox)
     pthread_mutex_destroy(&inbox->mutex);
 }
 
-/* Holds the mutex to the end: the owner may free the inbox as soon as it has taken its last job. */
-static void inbox_put(struct reader_inbox *inbox, struct reader_job *job)
+/* Puts a list of jobs. Holds the mutex to the end: the owner may free the inbox as soon as it has
+ * taken its last job. */
+static void inbox_put(struct reader_inbox *inbox, struct reader_job *first, struct reader_job *last)
 {
     pthread_mutex_lock(&inbox->mutex);
     bool was_empty = inbox->first == NULL;
-    job->next = NULL;
-    *inbox->tail = job;
-    inbox->tail = &job->next;
+    last->next = NULL;
+    *inbox->tail = first;
+    inbox->tail = &last->next;
     if (inbox->is_waited) {
         pthread_cond_signal(&inbox->cond);
     } else if (was_empty) {
@@ -118,7 +127,10 @@ struct reader_job *reader_inbox_wait(struct reader_inbox *inbox)
 
 static struct job_queue *queue_of(struct reader_pool *pool, const struct reader_job *job)
 {
-    return job->is_cold ? &pool->cold_jobs : job->is_long ? &pool->long_jobs : &pool->jobs;
+    return job->is_cold        ? &pool->cold_jobs
+           : job->is_long      ? &pool->long_jobs
+           : job->page != NULL ? &pool->page_jobs
+                               : &pool->jobs;
 }
 
 static bool queue_is_due(const struct job_queue *queue, size_t n_running_max)
@@ -126,10 +138,11 @@ static bool queue_is_due(const struct job_queue *queue, size_t n_running_max)
     return queue->first != NULL && (queue->n_running == 0 || queue->n_running < n_running_max);
 }
 
-/* The caller holds the mutex. NULL: there is no job, or enough jobs of its kind run. */
+/* The caller holds the mutex. Returns a list: one job, or several that name their page. NULL: there is
+ * no job, or enough jobs of its kind run. */
 static struct reader_job *job_take(struct reader_pool *pool)
 {
-    struct job_queue *queue = &pool->jobs;
+    struct job_queue *queue = pool->jobs.first != NULL ? &pool->jobs : &pool->page_jobs;
     if (queue->first == NULL) {
         queue = &pool->cold_jobs;
         if (!queue_is_due(queue, pool->n_workers_max / 4)) {
@@ -140,13 +153,41 @@ static struct reader_job *job_take(struct reader_pool *pool)
         }
     }
     struct reader_job *job = queue->first;
-    queue->first = job->next;
+    struct reader_job *last = job;
+    if (queue == &pool->page_jobs) {
+        size_t n = 1;
+        for (; n < PAGES_AT_ONCE && last->next != NULL; n++) {
+            last = last->next;
+        }
+        pool->n_page_jobs -= n;
+    }
+    queue->first = last->next;
+    last->next = NULL;
     if (queue->first == NULL) {
         queue->tail = &queue->first;
     }
     pool->n_queued--;
     queue->n_running++;
     return job;
+}
+
+static void jobs_run(struct reader_job *jobs, struct warm_read *snapshot)
+{
+    if (jobs->inbox == NULL) {
+        jobs->run(jobs, snapshot);
+        return;
+    }
+    for (const struct reader_job *job = jobs; jobs->next != NULL && job != NULL; job = job->next) {
+        (void)madvise(job->page, 1, MADV_WILLNEED); /* If it fails, the job reads the page itself */
+    }
+    for (struct reader_job *job = jobs, *next; job != NULL; job = next) {
+        next = job->next;
+        job->run(job, snapshot);
+        if (next == NULL || next->inbox != job->inbox) {
+            inbox_put(job->inbox, jobs, job);
+            jobs = next;
+        }
+    }
 }
 
 static void *pool_worker_run(void *argument)
@@ -166,12 +207,8 @@ static void *pool_worker_run(void *argument)
             break;
         }
         struct job_queue *queue = queue_of(pool, job);
-        struct reader_inbox *inbox = job->inbox;
         pthread_mutex_unlock(&pool->mutex);
-        job->run(job, worker->snapshot);
-        if (inbox != NULL) {
-            inbox_put(inbox, job);
-        }
+        jobs_run(job, worker->snapshot);
         pthread_mutex_lock(&pool->mutex);
         queue->n_running--;
     }
@@ -196,22 +233,24 @@ bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job)
 {
     job->next = NULL;
     pthread_mutex_lock(&pool->mutex);
-    assert(!pool->stop);
+    assert(!pool->stop && (job->page == NULL || job->inbox != NULL));
+    struct job_queue *queue = queue_of(pool, job);
+    const bool needs_thread = queue != &pool->page_jobs || pool->n_page_jobs % PAGES_AT_ONCE == 0;
     /* A woken thread counts as idle until it runs, and its job is still in the queue. So idle
      * threads beyond the queued jobs are free. */
-    bool wake = pool->n_idle > 0;
-    if (pool->n_idle <= pool->n_queued && pool->n_workers < pool->n_workers_max) {
+    bool wake = needs_thread && pool->n_idle > 0;
+    if (needs_thread && pool->n_idle <= pool->n_queued && pool->n_workers < pool->n_workers_max) {
         pool_worker_add(pool);
     }
     bool taken = pool->n_workers > 0;
     if (taken) {
-        struct job_queue *queue = queue_of(pool, job);
         if (job->inbox != NULL) {
             job->inbox->n_away++;
         }
         *queue->tail = job;
         queue->tail = &job->next;
-        pool->n_queued++;
+        pool->n_queued += needs_thread;
+        pool->n_page_jobs += queue == &pool->page_jobs;
     }
     pthread_mutex_unlock(&pool->mutex);
     if (wake) {
@@ -230,6 +269,7 @@ int reader_pool_open(struct warm *warm, unsigned threads_max, struct reader_pool
     }
     pool->warm = warm;
     pool->jobs.tail = &pool->jobs.first;
+    pool->page_jobs.tail = &pool->page_jobs.first;
     pool->long_jobs.tail = &pool->long_jobs.first;
     pool->cold_jobs.tail = &pool->cold_jobs.first;
     pool->n_workers_max = threads_max;

@@ -22,6 +22,8 @@ struct reader_job {
     void (*run)(struct reader_job *job, struct warm_read *snapshot);
     /* Called on the reader's thread when it takes the job out of the inbox. */
     void (*returned)(struct reader_job *job);
+    /* Optional: the page of the map that it will wait for. A thread takes several such jobs together */
+    void *page;
     bool is_long; /* Takes much longer than a look-up. Half of the threads stay free of such jobs */
     bool is_cold; /* May wait for the cold disk. Such jobs get a quarter of the threads */
 };

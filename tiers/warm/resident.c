@@ -49,6 +49,7 @@ static bool pages_are_there(const struct lookup *lookup, uint64_t page, size_t n
     }
     for (size_t i = 0; i < n; i++) {
         if ((states[i] & 1) == 0) {
+            lookup->residency->missing = n == 1 ? lookup->map + page * lookup->page_bytes : NULL;
             return false;
         }
     }
@@ -182,6 +183,7 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
                             .key = key,
                             .key_len = key_len};
     struct tree tree;
+    residency->missing = NULL;
     /* mincore counts in pages of this size. */
     if (lookup.page_bytes != (size_t)getpagesize() || !tree_find(read, space, &lookup, &tree)) {
         return false;

@@ -137,6 +137,7 @@ struct warm_residency {
     uint16_t epoch;
     bool whole_blocks;   /* Set by the owner: ask about blocks first, since most are complete */
     bool without_values; /* Set by the owner: it reads no values, only the heads of items */
+    void *missing; /* The page of the map that the last call found absent. NULL: not a single one */
     uint64_t pages[WARM_RESIDENCY_PAGES];
     uint64_t blocks[WARM_RESIDENCY_BLOCKS];
 };

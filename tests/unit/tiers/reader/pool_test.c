@@ -205,6 +205,56 @@ static void a_pool_that_can_make_no_thread_takes_no_job(void **state)
     reader_pool_close(pool);
 }
 
+static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+
+static void gate_pass(struct reader_job *job, struct warm_read *snapshot)
+{
+    pthread_mutex_lock(&gate);
+    pthread_mutex_unlock(&gate);
+}
+
+struct page_job {
+    struct reader_job job;
+    bool found_returned; /* An earlier job was in the inbox when this one ran */
+};
+
+static void page_job_run(struct reader_job *job, struct warm_read *snapshot)
+{
+    ((struct page_job *)job)->found_returned = job->inbox->first != NULL;
+}
+
+static void waiting_jobs_that_name_their_page_return_together(void **state)
+{
+    struct story *story = *state;
+    struct reader_pool *pool = NULL;
+    struct reader_inbox inboxes[2];
+    struct reader_job first = {.run = gate_pass},
+                      last = {.inbox = &inboxes[1], .run = gate_pass, .page = story};
+    struct page_job jobs[11];
+    assert_int_equal(reader_pool_open(story->f->tiers->warm, 1, &pool), 0);
+    reader_inbox_open(&inboxes[0], -1);
+    reader_inbox_open(&inboxes[1], -1);
+    pthread_mutex_lock(&gate);
+    assert_true(reader_pool_submit(pool, &first));
+    for (size_t i = 0; i < 11; i++) {
+        jobs[i].job = (struct reader_job){.inbox = &inboxes[0], .run = page_job_run, .page = story};
+        assert_true(reader_pool_submit(pool, &jobs[i].job));
+    }
+    assert_true(reader_pool_submit(pool, &last));
+    pthread_mutex_unlock(&gate);
+
+    assert_ptr_equal(reader_inbox_wait(&inboxes[1]), &last);
+    const struct reader_job *job = reader_inbox_take(&inboxes[0]);
+    for (size_t i = 0; i < 11; i++, job = job->next) {
+        assert_ptr_equal(job, &jobs[i].job);
+        assert_int_equal(jobs[i].found_returned, i >= 8);
+    }
+    assert_null(job);
+    reader_inbox_close(&inboxes[0]);
+    reader_inbox_close(&inboxes[1]);
+    reader_pool_close(pool);
+}
+
 /* ---- Beside an applier, the mover, and memory that is short ---- */
 
 struct async_get {
@@ -309,6 +359,7 @@ int main(void)
         TEST(closing_waits_for_the_reads_under_way_and_drops_them),
         TEST(reads_beyond_the_depth_are_refused),
         TEST(a_pool_that_can_make_no_thread_takes_no_job),
+        TEST(waiting_jobs_that_name_their_page_return_together),
         TEST(readers_never_see_an_older_value_than_was_applied),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
