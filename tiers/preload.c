@@ -283,7 +283,7 @@ static bool key_is_resident(struct tiers_preload *preload, enum tiers_space spac
 
 bool tiers_preload_is_needed(const struct tiers_preload *preload)
 {
-    return !residency_assumed(&preload->tiers->residency);
+    return preload->n > 0 || !residency_assumed(&preload->tiers->residency);
 }
 
 bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, const void *key,

@@ -86,6 +86,10 @@ static int write_await(struct replica_operation *operation)
 
 static void a_committed_write_gets_its_result_after_a_handover(void **state)
 {
+    struct fixture *fixture = *state;
+    for (size_t i = 0; i < VOTERS; i++) {
+        fixture->nodes[i].election_timeout_ms = 30000; /* The disk never counts as hanging */
+    }
     struct node *leader = three_nodes(*state);
     struct replica_operation *operation = write_stuck(*state, leader);
     assert_true(replica_hand_over(leader->replica));

@@ -111,6 +111,15 @@ static void an_index_in_memory_needs_no_preload_until_a_page_is_missing(void **s
         (void)tiers_preload_key(preload, TIERS_SPACE_USER, key, model_key_text(i, key));
     }
     assert_true(tiers_preload_is_needed(preload));
+
+    /* Reading may take longer than the engine remembers a missing page. */
+    assert_true(tiers_preload_key(preload, TIERS_SPACE_USER, "key", 3));
+    for (int i = 0; i <= RESIDENCY_CALM_STEPS; i++) {
+        residency_step(&f->tiers->residency, 1, UINT64_MAX);
+    }
+    assert_true(tiers_preload_is_needed(preload));
+    tiers_preload_clear(preload);
+    assert_false(tiers_preload_is_needed(preload));
     tiers_preload_close(preload);
 }
 
