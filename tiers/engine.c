@@ -23,6 +23,9 @@
 #include <stdio.h>
 
 #define EVENT_DETAIL_BYTES 512
+/* If the index exceeds memory, a flush reads its pages one after the other. It must not take on all
+ * of a larger index than this: on a slow SSD that would look like a disk that hangs. */
+#define UNCACHED_PAGES_MAX 32768
 /* See generation_is_old. */
 #define BUSY_KEYS 2048
 
@@ -187,6 +190,14 @@ static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
            (is_busy ? tiers->flush_interval_busy_ms : interval_ms);
 }
 
+static bool generation_has_keys_enough(struct tiers *tiers, uint64_t bytes)
+{
+    const size_t keys = dirty_active_keys(tiers->dirty);
+    const double share = (double)bytes / (double)tiers->options.flush_bytes;
+    const double least = residency_fits(&tiers->residency) ? 0 : (double)keys / UNCACHED_PAGES_MAX;
+    return warm_write_is_full(tiers->warm, keys, share > least ? share : least);
+}
+
 /* The applier closes large or old generations itself. So a late mover finds generations of about
  * equal size. If closing fails, the next group tries again. */
 static bool generation_close_if_due(struct tiers *tiers)
@@ -197,9 +208,7 @@ static bool generation_close_if_due(struct tiers *tiers)
     }
     const uint64_t bytes = dirty_active_bytes(tiers->dirty);
     tiers->written_ms = engine_now_ms(tiers);
-    if (bytes < tiers->options.flush_bytes &&
-        !warm_write_is_full(tiers->warm, dirty_active_keys(tiers->dirty),
-                            (double)bytes / (double)tiers->options.flush_bytes) &&
+    if (bytes < tiers->options.flush_bytes && !generation_has_keys_enough(tiers, bytes) &&
         !generation_is_old(tiers, tiers->written_ms)) {
         return false;
     }
