@@ -7,6 +7,7 @@
 #include "lib/http.h"
 #include "lib/port.h"
 #include "lib/process.h"
+#include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 #include "lib/wait.h"
@@ -205,9 +206,12 @@ static void what_was_deleted_makes_room_on_a_disk_that_is_short(void **state)
                                         "--hot-bytes=8MiB", NULL};
     static char value[900000];
     char path[64];
+    struct random random = random_new();
 
     disk_cluster_start(1, flags);
-    memset(value, 'v', sizeof(value) - 1);
+    for (size_t i = 0; i + 1 < sizeof(value); i++) { /* Compression must not make it small */
+        value[i] = (char)(1 + random_below(&random, 255));
+    }
     for (int i = 0; i < 120; i++) {
         snprintf(path, sizeof(path), "/key/%d", i % 60);
         assert_int_equal(ask(0, i < 60 ? "PUT" : "DELETE", path, i < 60 ? value : NULL, NULL), 200);
