@@ -20,7 +20,7 @@
 
 /* uring_reap handles at most this many completions. So the owner can begin new operations before it
  * handles the rest, and the disk always has work. */
-#define URING_REAP_MAX 8
+#define URING_REAP_MAX 16
 
 /* The most threads that work for all rings of an engine where io_uring is refused. */
 #define URING_THREADS_MAX 64
@@ -85,6 +85,9 @@ void uring_submit(struct uring *ring, struct uring_op *op);
  * the kernel together. uring_submit, uring_reap and uring_wait flush too. */
 void uring_queue(struct uring *ring, struct uring_op *op);
 void uring_flush(struct uring *ring);
+
+/* Makes the ring's event_fd readable, so that the owner reaps soon. Any thread. */
+void uring_wake_owner(const struct uring *ring);
 
 /* Keeps this memory pinned for the kernel, so that reads and writes with buffers there are faster.
  * Once per ring; the memory must outlive the ring. Returns false if the system refuses, most often

@@ -80,7 +80,4 @@ struct uring_op *uring_aio_start(struct uring_aio *aio, struct uring_op *first, 
  * carry the read out. Never waits. */
 struct uring_op *uring_aio_take(struct uring_aio *aio);
 
-/* Makes the event_fd readable, so that the owner comes back although nothing has completed. */
-void uring_wake_owner(const struct uring *ring);
-
 #endif

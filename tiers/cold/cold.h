@@ -207,7 +207,7 @@ void cold_reader_close(struct cold_reader *reader);
 
 /* Starts to read a synced record, or queues the request. Queued requests go to the disk at the next
  * flush, reap or wait, sorted by place, neighbours together. event_fd becomes readable when a read
- * has completed. The key is borrowed until `done`.
+ * has completed or can start. The key is borrowed until `done`.
  *
  * TIERS_BUSY: read_depth and read_queue are exhausted, or read_bytes; the latter never stops a
  * reader that has nothing under way.

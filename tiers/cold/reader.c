@@ -9,7 +9,7 @@
  *
  * While the disk has little to do, a request starts at once. Otherwise it waits for the next reap,
  * or for BATCH_REQUESTS requests. One system call then starts many reads, and neighbours are read
- * together. While a request waits, some fetch is always under way, so that its turn comes.
+ * together. The first waiting request makes the eventfd readable, so that the reap comes soon.
  *
  * If a fetch for several records fails, each of them is read again alone. Two limits hold: the
  * number of requests, and the bytes of all their records.
@@ -464,10 +464,15 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
     reader->n_requests++;
     atomic_fetch_add_explicit(&reader->cold->read_bytes, request->length, memory_order_relaxed);
     cold_read_queue_add(&reader->queue, request);
-    if (!reader->delivering && !reader->held &&
-        (reader->n_fetches_busy < EAGER_FETCHES ||
-         cold_read_queue_count(&reader->queue) >= BATCH_REQUESTS)) {
+    if (reader->delivering || reader->held) {
+        return 0;
+    }
+    const size_t n_queued = cold_read_queue_count(&reader->queue);
+    if (reader->n_fetches_busy < EAGER_FETCHES || n_queued >= BATCH_REQUESTS) {
         cold_reader_flush(reader);
+    } else if (n_queued == 1 && reader->fetches_free != NULL) {
+        uring_wake_owner(
+            reader->ring); /* The disk must not lack this read while the owner sleeps */
     }
     return 0;
 }
