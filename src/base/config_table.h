@@ -288,7 +288,7 @@
       "128 MiB if hot-bytes is auto and large.",                                                   \
       "Lower it for a faster restart after a crash. Raise it to absorb longer bursts of writes.")  \
     X(u64, disk_reads_in_flight_max, "256", 1, 4096, EXPERT, MORE,                                 \
-      "Disk reads in progress at one time for each thread that serves clients.",                   \
+      "Reads in progress at each of the two disks, for each thread that serves clients.",          \
       "Lower it if a slow disk has long queues.")                                                  \
     X(u64, warm_reader_threads, "32", 1, 256, EXPERT, MORE,                                        \
       "Threads that wait for reads from the warm tier's disk, for the whole node.",                \
