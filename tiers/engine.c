@@ -278,7 +278,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     }
     /* A key that is rewritten often should stay in the warm tier. */
     if (error == 0 && old.exists) {
-        heat_touch(tiers->heat, hash);
+        engine_touch(tiers, hash, SHADOW_WRITE);
     }
     tiers->apply_error = error;
     return error;

@@ -41,12 +41,14 @@
 #define READER_THREADS_MAX             256
 /* Per reader, which has a buffer for each. Further reads wait in its queue */
 #define DISK_DEPTH_MAX         128
-#define HEAT_COUNTERS_MIN      (1ull << 16)
-#define HEAT_COUNTERS_MAX      (1ull << 26)
-#define HEAT_BYTES_PER_COUNTER 256
+#define HEAT_BYTES_MIN         (32ull << 10)
+#define HEAT_BYTES_MAX         (64ull << 20)
 #define HEAT_COUNTERS_PER_BYTE 2
-/* The heat sketch may take this much beside hot_bytes. The rest counts as hot bytes, of which it
- * may take about an eighth. */
+/* The sketch has a byte for this many of hot_bytes, and the tracker one for this many of warm_bytes. */
+#define SKETCH_SHARE  128
+#define TRACKER_SHARE 32
+/* Sketch and tracker may take this much beside hot_bytes. The rest counts as hot bytes, of which they
+ * take at most a tenth. */
 #define HEAT_BYTES_FREE (4ull << 20)
 
 /* Cold records under way take at most this part of hot_bytes, however many readers there are. */
@@ -120,6 +122,9 @@ static int options_complete(struct tiers_options *options, char *error_text, siz
         problem = "no eviction policy has the given name";
     } else if (!keep_warm_is_valid(options)) {
         problem = "each prefix of keep_warm must have 1 to 511 bytes";
+    } else if (options->placement != NULL &&
+               placement_rule_find(options->placement) == PLACEMENT_RULES) {
+        problem = "no placement rule has the given name";
     }
     if (problem != NULL) {
         error_text_print(error_text, error_text_size, "%s", problem);
@@ -235,19 +240,27 @@ static int cold_tier_open(struct tiers *tiers, char *error_text, size_t error_te
     return error;
 }
 
-/* Always a power of two, so that heat_new does not round it up. */
-static size_t heat_counters(const struct tiers_options *options)
+/* The largest power of two up to `wanted`, within the limits for sketch and tracker. */
+static size_t heat_part_bytes(uint64_t wanted)
 {
-    uint64_t larger =
-        options->hot_bytes > options->warm_bytes ? options->hot_bytes : options->warm_bytes;
-    uint64_t wanted = larger / HEAT_BYTES_PER_COUNTER;
-    uint64_t most = (options->hot_bytes / 8 + HEAT_BYTES_FREE) * HEAT_COUNTERS_PER_BYTE;
-    most = most < HEAT_COUNTERS_MAX ? most : HEAT_COUNTERS_MAX;
-    uint64_t counters = HEAT_COUNTERS_MIN;
-    while (counters < wanted && counters * 2 <= most) {
-        counters *= 2;
+    uint64_t bytes = HEAT_BYTES_MIN;
+    while (bytes * 2 <= wanted && bytes < HEAT_BYTES_MAX) {
+        bytes *= 2;
     }
-    return (size_t)counters;
+    return (size_t)bytes;
+}
+
+static int heat_open(struct tiers *tiers)
+{
+    const struct tiers_options *options = &tiers->options;
+    uint64_t wanted = options->warm_bytes / TRACKER_SHARE;
+    uint64_t most = options->hot_bytes / 16 + HEAT_BYTES_FREE / 2;
+    tiers->heat =
+        heat_new(heat_part_bytes(options->hot_bytes / SKETCH_SHARE) * HEAT_COUNTERS_PER_BYTE);
+    return tiers->heat != NULL &&
+                   heat_tracker_resize(tiers->heat, heat_part_bytes(wanted < most ? wanted : most))
+               ? 0
+               : TIERS_NO_MEMORY;
 }
 
 static uint64_t beyond(uint64_t bytes, uint64_t free_bytes)
@@ -260,8 +273,7 @@ static int memory_open(struct tiers *tiers, char *error_text, size_t error_text_
     const struct tiers_options *options = &tiers->options;
     warm_write_bytes_set(tiers->warm, options->hot_bytes / FLUSH_PAGES_DIVISOR);
     struct hot_options hot_options = {.bytes = options->hot_bytes, .policy = policy_first(options)};
-    tiers->heat = heat_new(heat_counters(options));
-    int error = tiers->heat == NULL ? TIERS_NO_MEMORY : 0;
+    int error = heat_open(tiers);
     if (error == 0) {
         error = hot_open(&hot_options, &tiers->hot);
     }
@@ -441,6 +453,7 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         tiers->options.cold_dir = NULL;
         tiers->options.policy = NULL;
         tiers->options.keep_warm = NULL;
+        tiers->options.placement = NULL;
         warm_position(tiers->warm, &tiers->durable);
         tiers->applied = tiers->durable;
         atomic_store(&tiers->revision, tiers->applied.revision);

@@ -138,8 +138,9 @@ struct tiers_curve {
 void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve);
 
 /* Where the data lies, which tiers answer the reads, and what the engine last decided about it.
- * "Heat" is an estimate of how often a key was used recently, from 0 to 15. Large values count as
- * less hot, because moving them costs more. */
+ * "Heat" is an estimate of how often a key was used recently, from 0 to 15. Between the warm and the
+ * cold tier it is the key's rank under the placement rule. There, large values count as less hot,
+ * because moving them costs more. */
 
 #define TIERS_PLACEMENT_WINDOWS 3
 
@@ -178,6 +179,23 @@ struct tiers_placement_control {
     uint64_t promote_us_max; /* Disk time that moves from cold to warm may take in a second */
 };
 
+#define TIERS_PLACEMENT_RULES_MAX 8
+
+/* The name of placement rule number `i`, a constant string; NULL behind the last. Any thread. */
+const char *tiers_placement_rule_at(size_t i);
+
+/* The rule that decides which values stay in the warm tier. The strings are constants. */
+struct tiers_placement_rule {
+    const char *name;
+    bool automatic;
+    const char *reason; /* Why it is in use */
+    uint64_t switches;
+    /* For each rule, the predicted share of cold reads among the recent reads that the hot tier did not
+     * answer. `n_predicted` is 0 without a prediction. */
+    size_t n_predicted;
+    double cold_shares[TIERS_PLACEMENT_RULES_MAX];
+};
+
 struct tiers_placement {
     struct tiers_placement_tier hot;
     struct tiers_placement_tier warm;
@@ -192,6 +210,7 @@ struct tiers_placement {
     unsigned demote_heat_max;
     bool demoting;     /* Values are leaving the warm tier because it exceeds its target */
     bool hot_has_room; /* The hot tier still accepts keys that were read only once */
+    struct tiers_placement_rule rule;
 };
 
 /* Any thread. */

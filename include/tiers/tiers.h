@@ -259,6 +259,10 @@ struct tiers_options {
      * TIERS_KEY_BYTES_MAX bytes. They may be freed after tiers_open. */
     const struct tiers_key *keep_warm;
     size_t n_keep_warm;
+
+    /* The rule that decides which values stay in the warm tier, by a name of tiers_placement_rule_at.
+     * NULL: the engine uses the rule with the fewest predicted cold reads. */
+    const char *placement;
 };
 
 struct tiers;

@@ -72,6 +72,7 @@ static void a_loop_defeats_lru_but_not_belady(void **state)
     assert_true(figure(results, "lru", "warm_values") == held);
     assert_true(figure(results, "lru", "cold_share") == 1);
     assert_true(fabs(figure(results, "belady", "warm_share") - held / LOOP_KEYS) < 0.01);
+    assert_true(figure(results, "recency", "cold_share") > cold + 0.1);
     assert_int_equal(figure(results, "default", "reads"), LOOPS / 2 * LOOP_KEYS);
     assert_true(fabs(cold + figure(results, "default", "warm_share") +
                      figure(results, "default", "hot_share") - 1) < 1e-9);
@@ -135,6 +136,32 @@ static void writes_and_deletes_count_alike_in_all_rows_and_runs(void **state)
     json_decref(second);
 }
 
+/* Each key is read three times, 450 requests apart, and never again. */
+static void keys_that_are_popular_briefly_miss_as_under_lru_at_any_rate(void **state)
+{
+    static const char *const rates[] = {"0.01", "5", "500"};
+    snprintf(trace_path, sizeof(trace_path), "%s/drift.txt", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    for (size_t i = 0; i < 6000; i++) {
+        fprintf(file, "%zu\n", 1000 + i / 3 - i % 3 * 150);
+    }
+    assert_int_equal(fclose(file), 0);
+    for (size_t i = 0; i < sizeof(rates) / sizeof(*rates); i++) {
+        struct process_result result =
+            tiers(trace_path, "--rate", rates[i], "--value-bytes", "4000", "--warm-bytes", "4MiB",
+                  "--placement", "default", "--format", "json", NULL);
+        json_t *results = json_loads(result.output, 0, NULL);
+        assert_int_equal(result.status, 0);
+        double cold = figure(results, "default", "cold_share"),
+               lru = figure(results, "lru", "cold_share");
+        print_message("at %s a second: %.3f, under LRU %.3f\n", rates[i], cold, lru);
+        assert_true(cold <= lru + 0.01);
+        json_decref(results);
+        process_result_free(&result);
+    }
+}
+
 static void the_table_has_the_rows_and_a_missing_trace_is_refused(void **state)
 {
     struct process_result result = tiers("--generate", "zipf:keys=100,requests=1000", NULL);
@@ -155,6 +182,7 @@ int main(void)
         TEST(a_loop_defeats_lru_but_not_belady),
         TEST(page_and_plot_draw_the_rows_also_from_saved_results),
         TEST(writes_and_deletes_count_alike_in_all_rows_and_runs),
+        TEST(keys_that_are_popular_briefly_miss_as_under_lru_at_any_rate),
         TEST(the_table_has_the_rows_and_a_missing_trace_is_refused),
 #undef TEST
     };

@@ -10,7 +10,7 @@
  * sketch. With the size of the tallies, each block is halved once per SAMPLE_FACTOR accesses per
  * counter.
  *
- * Only heat_new can fail. Any thread; all atomic operations are relaxed. A race may lose a tick,
+ * Only allocations can fail. Any thread; all atomic operations are relaxed. A race may lose a tick,
  * which delays aging by one access, or an increment of one counter.
  */
 #include "base/heat.h"
@@ -47,10 +47,11 @@ struct heat {
     /* Number of the next halving. Modulo the number of blocks it gives the block */
     _Atomic uint64_t halvings;
     uint64_t halvings_seen; /* Value of `halvings` at the last call of heat_age */
-    uint64_t owed;          /* Blocks to halve because of time, times HEAT_HALF_LIFE_MS */
+    double owed;            /* The part of a block that heat_age has yet to halve */
     size_t n_blocks;        /* A power of two */
     size_t n_tallies;       /* At most n_blocks, so that no block is halved twice in a round */
     struct block *blocks;
+    struct tracker tracker;
 };
 
 /* One counter: its word, and its position there. */
@@ -72,8 +73,9 @@ struct heat *heat_new(size_t counters)
         return NULL;
     }
     heat->blocks = aligned_alloc(_Alignof(struct block), n_blocks * sizeof(struct block));
-    if (heat->blocks == NULL) {
-        free(heat);
+    heat->tracker.words = NULL;
+    if (heat->blocks == NULL || !heat_tracker_resize(heat, sizeof(struct block))) {
+        heat_free(heat);
         return NULL;
     }
     heat->n_blocks = n_blocks;
@@ -97,13 +99,30 @@ void heat_free(struct heat *heat)
     if (heat == NULL) {
         return;
     }
+    free(heat->tracker.words);
     free(heat->blocks);
     free(heat);
 }
 
+bool heat_tracker_resize(struct heat *heat, size_t bytes)
+{
+    _Atomic uint64_t *words = calloc(bytes / sizeof(*words), sizeof(*words));
+    if (words == NULL) {
+        return false;
+    }
+    free(heat->tracker.words);
+    heat->tracker = (struct tracker){.words = words, .n_words = bytes / sizeof(*words)};
+    return true;
+}
+
+const struct tracker *heat_tracker(const struct heat *heat)
+{
+    return &heat->tracker;
+}
+
 size_t heat_bytes(const struct heat *heat)
 {
-    return sizeof(*heat) + heat->n_blocks * sizeof(struct block);
+    return sizeof(*heat) + heat_words(heat) * sizeof(uint64_t);
 }
 
 static struct block *block_of(const struct heat *heat, uint64_t key_hash)
@@ -146,6 +165,7 @@ static unsigned counters_least(const struct counter counters[ROWS])
 void heat_prefetch(const struct heat *heat, uint64_t key_hash)
 {
     prefetch_line(block_of(heat, key_hash));
+    tracker_prefetch(&heat->tracker, key_hash);
 }
 
 unsigned heat_estimate(const struct heat *heat, uint64_t key_hash)
@@ -163,22 +183,22 @@ static void halve_next_block(struct heat *heat)
 
     for (unsigned i = 0; i < WORDS_PER_BLOCK; i++) {
         uint64_t word = atomic_load_explicit(&block->words[i], memory_order_relaxed);
-        while (!atomic_compare_exchange_weak_explicit(&block->words[i], &word,
-                                                      (word >> 1) & HALVED_MASK,
-                                                      memory_order_relaxed, memory_order_relaxed)) {
+        while (word != 0 && !atomic_compare_exchange_weak_explicit(
+                                &block->words[i], &word, (word >> 1) & HALVED_MASK,
+                                memory_order_relaxed, memory_order_relaxed)) {
         }
     }
 }
 
-void heat_age(struct heat *heat, uint64_t elapsed_ms)
+void heat_age(struct heat *heat, uint64_t accesses, uint64_t half_life)
 {
-    /* After five halvings every counter is zero. */
-    uint64_t limit = (uint64_t)HEAT_HALF_LIFE_MS * 5;
-    heat->owed += (elapsed_ms < limit ? elapsed_ms : limit) * heat->n_blocks;
+    /* After four halvings every counter is zero. */
+    double half_lives = (double)accesses / (double)half_life;
+    heat->owed += (half_lives < 4 ? half_lives : 4) * (double)heat->n_blocks;
     uint64_t halvings = atomic_load_explicit(&heat->halvings, memory_order_relaxed);
     uint64_t done = halvings - heat->halvings_seen;
-    uint64_t due = heat->owed / HEAT_HALF_LIFE_MS;
-    heat->owed %= HEAT_HALF_LIFE_MS;
+    uint64_t due = (uint64_t)heat->owed;
+    heat->owed -= (double)due;
     for (uint64_t i = done; i < due; i++) {
         halve_next_block(heat);
     }
@@ -199,6 +219,7 @@ static void tally_count(struct heat *heat, uint64_t key_hash)
 
 unsigned heat_touch(struct heat *heat, uint64_t key_hash)
 {
+    tracker_touch(&heat->tracker, key_hash);
     tally_count(heat, key_hash);
     struct counter counters[ROWS];
     find_counters(heat, key_hash, counters);
@@ -221,23 +242,27 @@ unsigned heat_touch(struct heat *heat, uint64_t key_hash)
 
 size_t heat_words(const struct heat *heat)
 {
-    return heat->n_blocks * WORDS_PER_BLOCK;
+    return heat->n_blocks * WORDS_PER_BLOCK + heat->tracker.n_words;
+}
+
+/* The words of the tracker follow those of the sketch. */
+static _Atomic uint64_t *word_at(const struct heat *heat, size_t i)
+{
+    size_t n = heat->n_blocks * WORDS_PER_BLOCK;
+    return i < n ? &heat->blocks[i / WORDS_PER_BLOCK].words[i % WORDS_PER_BLOCK]
+                 : &heat->tracker.words[i - n];
 }
 
 void heat_save(const struct heat *heat, size_t first, uint64_t *ret_words, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        ret_words[i] = atomic_load_explicit(
-            &heat->blocks[(first + i) / WORDS_PER_BLOCK].words[(first + i) % WORDS_PER_BLOCK],
-            memory_order_relaxed);
+        ret_words[i] = atomic_load_explicit(word_at(heat, first + i), memory_order_relaxed);
     }
 }
 
 void heat_load(struct heat *heat, size_t first, const uint64_t *words, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        atomic_store_explicit(
-            &heat->blocks[(first + i) / WORDS_PER_BLOCK].words[(first + i) % WORDS_PER_BLOCK],
-            words[i], memory_order_relaxed);
+        atomic_store_explicit(word_at(heat, first + i), words[i], memory_order_relaxed);
     }
 }

@@ -4,14 +4,18 @@
  * It is a count-min sketch (Cormode, Muthukrishnan 2005) of 4-bit counters, with conservative
  * update. Counters are halved as accesses come, each once in ten accesses per counter of the
  * sketch. So old accesses fade, as in TinyLFU (Einziger et al. 2017). The halvings are spread
- * evenly over the accesses. heat_age also halves by time. So after a quiet period the heat follows
- * a new load as quickly as under constant use.
+ * evenly over the accesses. heat_age can make them come sooner.
+ *
+ * The sketch decides which keys enter the hot tier. The warm tier is far larger, and needs a longer
+ * memory: each access also counts in a tracker (base/tracker.h).
  *
  * Between two halvings an estimate is never too low, up to HEAT_MAX, unless threads race for a
  * counter. Any thread may call any function; a lost increment does no harm.
  */
 #ifndef TIERS_BASE_HEAT_H
 #define TIERS_BASE_HEAT_H
+
+#include "base/tracker.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -25,6 +29,11 @@ struct heat;
 struct heat *heat_new(size_t counters);
 void heat_free(struct heat *heat);
 
+/* Replaces the tracker by an empty one of `bytes`, a power of two of at least 16. That of heat_new is
+ * tiny. Call it before any use. Returns false if out of memory. */
+bool heat_tracker_resize(struct heat *heat, size_t bytes);
+const struct tracker *heat_tracker(const struct heat *heat);
+
 /* Counts one access. Returns the new estimate, 1 to HEAT_MAX. */
 unsigned heat_touch(struct heat *heat, uint64_t key_hash);
 
@@ -34,16 +43,13 @@ void heat_prefetch(const struct heat *heat, uint64_t key_hash);
 /* Returns the estimate, 0 to HEAT_MAX. */
 unsigned heat_estimate(const struct heat *heat, uint64_t key_hash);
 
-#define HEAT_HALF_LIFE_MS 30000
-
-/* Ages the counters by time. `elapsed_ms` is the time since the last call. Does only the halvings
- * that accesses have not done in that time, so that each counter is halved about once in
- * HEAT_HALF_LIFE_MS or more often. One thread at a time. */
-void heat_age(struct heat *heat, uint64_t elapsed_ms);
+/* Ages the sketch by the `accesses` since the last call, so that each counter is halved about once in
+ * `half_life` accesses. Leaves out the halvings that heat_touch has done. One thread at a time. */
+void heat_age(struct heat *heat, uint64_t accesses, uint64_t half_life);
 
 size_t heat_bytes(const struct heat *heat);
 
-/* The counters as words, to copy them to a sketch of the same size on another node. heat_save
+/* Sketch and tracker as words, to copy them to ones of the same size, as on another node. heat_save
  * copies `n` words, beginning with number `first`; heat_load writes them back. Accesses may go on
  * meanwhile. */
 size_t heat_words(const struct heat *heat);

@@ -13,6 +13,7 @@ static void thresholds_publish(struct mover *mover, const struct controller_thre
     atomic_store(&control->reason, thresholds->reason);
     atomic_store(&control->admission, thresholds->admission);
     atomic_store(&control->promote_us_max, thresholds->promote_us_max);
+    atomic_store(&mover->tiers->deserving_rank, thresholds->deserving_rank);
     mover_promote_allow(mover, thresholds->promote_us_max);
 }
 
@@ -20,7 +21,7 @@ void mover_control_open(struct mover *mover)
 {
     struct mover_control *control = &mover->control;
     struct controller_thresholds thresholds;
-    struct controller_window window = {0};
+    struct controller_window window = {.eager = engine_rule(mover->tiers)->eager};
     /* A step with an empty window returns the first thresholds. */
     controller_step(&control->state, &window, &thresholds);
     control->window_ms = engine_now_ms(mover->tiers);
@@ -34,18 +35,19 @@ void mover_control_open(struct mover *mover)
 }
 
 static void window_measure(struct mover *mover, const struct hot_stats *in_hot,
-                           struct controller_window *ret_window)
+                           const struct tiers_stats *stats, struct controller_window *ret_window)
 {
     struct mover_control *control = &mover->control;
-    struct tiers_stats stats = {0};
-    engine_counters_sum(mover->tiers, &stats);
-    uint64_t reads = stats.hits_hot + stats.hits_warm + stats.hits_cold;
-    uint64_t cold = stats.hits_cold - control->reads_cold_seen;
+    uint64_t reads = stats->hits_hot + stats->hits_warm + stats->hits_cold;
+    uint64_t cold = stats->hits_cold - control->reads_cold_seen;
     /* While the hot tier had room, admitted records pushed out no others. */
     uint64_t admitted = atomic_load(&mover->tiers->hot_has_room)
                             ? 0
-                            : stats.promoted_hot_keys - control->admitted_seen;
+                            : stats->promoted_hot_keys - control->admitted_seen;
     uint64_t all = reads - control->reads_seen;
+    struct warm_usage in_warm;
+    warm_usage(mover->tiers->warm, &in_warm);
+    uint64_t budget = mover_warm_budget(mover);
     *ret_window = (struct controller_window){
         .reads = all,
         /* Readers count while this adds up, so the sums may not fit. */
@@ -54,11 +56,16 @@ static void window_measure(struct mover *mover, const struct hot_stats *in_hot,
         .hot_keys = in_hot->keys,
         .hot_admitted = admitted,
         .demoted = mover_demote_window_next(mover),
-        .demote_heat_max = mover->hand.decision.demote_heat_max,
+        .demote_heat_max = mover->demotion.rank_taken,
+        .warm_has_room = in_warm.used_bytes < budget - budget / 4,
+        .halved = mover->placer.halved,
+        .eager = engine_rule(mover->tiers)->eager,
+        .warm_values = in_warm.keys - in_warm.cold_keys,
     };
-    control->admitted_seen = stats.promoted_hot_keys;
+    mover->placer.halved = false;
+    control->admitted_seen = stats->promoted_hot_keys;
     control->reads_seen = reads;
-    control->reads_cold_seen = stats.hits_cold;
+    control->reads_cold_seen = stats->hits_cold;
 }
 
 static void window_count(struct engine_counters *counters,
@@ -124,25 +131,13 @@ static void io_uring_refusal_tell(struct mover *mover)
     }
 }
 
-void mover_control_step(struct mover *mover)
+static void window_end(struct mover *mover, const struct hot_stats *in_hot,
+                       const struct tiers_stats *stats, uint64_t now_ms)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_control *control = &mover->control;
-    uint64_t now_ms = engine_now_ms(tiers);
-    struct hot_stats in_hot;
-    hot_stats(tiers->hot, &in_hot);
-    atomic_store(&tiers->hot_has_room,
-                 controller_hot_has_room(atomic_load(&tiers->hot_has_room), in_hot.bytes,
-                                         tiers->options.hot_bytes));
-    atomic_store(&tiers->demote_heat_max, mover->hand.decision.demote_heat_max);
-    atomic_store(&tiers->demoting, mover->demotion.active);
-    uint64_t elapsed_ms = now_ms - control->window_ms;
-    if (elapsed_ms < CONTROLLER_WINDOW_MS) {
-        return;
-    }
     control->window_ms = now_ms;
     io_uring_refusal_tell(mover);
-    heat_age(tiers->heat, elapsed_ms);
     struct warm_usage in_warm;
     warm_usage(tiers->warm, &in_warm);
     /* A simulation has thousands of windows in a real second: too many to ask the kernel. */
@@ -152,7 +147,7 @@ void mover_control_step(struct mover *mover)
 
     struct controller_window window;
     struct controller_thresholds thresholds;
-    window_measure(mover, &in_hot, &window);
+    window_measure(mover, in_hot, stats, &window);
     controller_step(&control->state, &window, &thresholds);
     struct engine_counters *counters = &tiers->counters;
     unsigned untold = control->untold;
@@ -170,6 +165,44 @@ void mover_control_step(struct mover *mover)
     changes_tell(mover, &thresholds, now_ms);
 }
 
+/* A window is long enough for many moves in vain. So a higher cut holds at once. */
+static void rank_raise(struct mover *mover)
+{
+    unsigned before = atomic_load(&mover->tiers->deserving_rank);
+    unsigned needed =
+        placement_rank_needed(engine_rule(mover->tiers)->eager, mover->demotion.rank_taken);
+    if (mover->demotion.in_window && before > 0 && needed > before) {
+        atomic_store(&mover->tiers->deserving_rank, needed);
+    }
+}
+
+void mover_control_step(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    struct mover_control *control = &mover->control;
+    uint64_t now_ms = engine_now_ms(tiers);
+    struct hot_stats in_hot;
+    hot_stats(tiers->hot, &in_hot);
+    atomic_store(&tiers->hot_has_room,
+                 controller_hot_has_room(atomic_load(&tiers->hot_has_room), in_hot.bytes,
+                                         tiers->options.hot_bytes));
+    atomic_store(&tiers->demote_heat_max, mover->hand.decision.demote_heat_max);
+    atomic_store(&tiers->demoting, mover->demotion.active);
+    struct tiers_stats stats = {0};
+    engine_counters_sum(tiers, &stats);
+    if (mover_placer_step(mover, &stats, in_hot.keys)) {
+        /* The ranks of the old rule mean nothing to the new one. */
+        control->state.cut_heat = mover_placer_cut(mover);
+        mover->hand.histogram = (struct controller_histogram){0};
+        (void)mover_demote_window_next(mover);
+    }
+    if (now_ms - control->window_ms >= CONTROLLER_WINDOW_MS) {
+        window_end(mover, &in_hot, &stats, now_ms);
+    }
+    rank_raise(mover);
+    mover_promote_earn(mover, stats.hits_cold + atomic_load(&tiers->hinted_cold_reads));
+}
+
 void mover_placement(struct mover *mover, struct tiers_placement *placement)
 {
     struct mover_control *control = &mover->control;
@@ -181,4 +214,7 @@ void mover_placement(struct mover *mover, struct tiers_placement *placement)
         .admit_heat_min = atomic_load(&mover->tiers->admit_heat_min),
         .promote_us_max = atomic_load(&control->promote_us_max),
     };
+    pthread_mutex_lock(&mover->mutex);
+    placement->rule = mover->placer.told;
+    pthread_mutex_unlock(&mover->mutex);
 }

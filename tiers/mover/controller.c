@@ -7,6 +7,8 @@
  */
 #include "mover/controller.h"
 
+#include "placement/rules.h"
+
 #include <assert.h>
 
 #define DEMOTE_BYTES_MAX (16u << 20)
@@ -20,6 +22,14 @@
 #define VALUE_LEN_MIN        64
 #define VALUE_LEN_MIN_URGENT 16
 #define HEAT_STEP            4
+
+/* The cut takes at least this part of the values under the hand. So one round frees enough. */
+#define CUT_SHARE_MIN (1.0 / 12)
+/* Thin demotion takes this part. A smaller one keeps the pages fuller, but writes them more often. */
+#define CUT_SHARE_THIN (1.0 / 32)
+
+/* The histogram halves when it has seen this part of the budget. */
+#define HISTOGRAM_SHARE 8
 
 /* Writes in random order leave pages about 69 % full, writes in key order almost 100 %. */
 #define LEAF_PERCENT_MIN 60
@@ -38,7 +48,6 @@
 #define PROMOTE_HEAT_MIN     2
 #define EXTRA_HEAT_MAX       3
 #define CALM_WINDOWS_MIN     3
-#define CUT_WINDOWS_MAX      10
 #define FADING               (2.0 / 3)
 
 void controller_histogram_add(struct controller_histogram *histogram, unsigned heat, uint64_t bytes)
@@ -47,8 +56,20 @@ void controller_histogram_add(struct controller_histogram *histogram, unsigned h
     histogram->bytes[heat] += bytes;
 }
 
-void controller_histogram_halve(struct controller_histogram *histogram)
+static uint64_t histogram_total(const struct controller_histogram *histogram)
 {
+    uint64_t total = 0;
+    for (unsigned heat = 0; heat <= HEAT_MAX; heat++) {
+        total += histogram->bytes[heat];
+    }
+    return total;
+}
+
+void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes)
+{
+    if (histogram_total(histogram) < budget_bytes / HISTOGRAM_SHARE) {
+        return;
+    }
     for (unsigned heat = 0; heat <= HEAT_MAX; heat++) {
         histogram->bytes[heat] /= 2;
     }
@@ -60,20 +81,18 @@ uint64_t controller_excess_bytes(uint64_t used_bytes, uint64_t budget_bytes)
     return used_bytes > target ? used_bytes - target : 0;
 }
 
-/* The lowest heat up to which the histogram has the share `part` / `whole` of its bytes. */
-static unsigned heat_cut(const struct controller_histogram *histogram, uint64_t part,
-                         uint64_t whole)
+/* The lowest heat up to which the histogram has this share of its bytes, and the share of that heat's bytes beyond it. Values
+ * that are in memory have the highest rank, which leaves only after a round in vain. */
+static unsigned heat_cut(const struct controller_histogram *histogram, double share,
+                         double *ret_spared)
 {
-    double total = 0;
-    double below = 0;
-    for (unsigned heat = 0; heat <= HEAT_MAX; heat++) {
-        total += (double)histogram->bytes[heat];
-    }
-    double wanted = whole > 0 ? total * ((double)part / (double)whole) : 0;
+    double wanted = share * (double)histogram_total(histogram);
     unsigned heat = 0;
-    while (heat < HEAT_MAX && (below += (double)histogram->bytes[heat]) < wanted) {
-        heat++;
+    for (; heat < HEAT_MAX - 1 && (double)histogram->bytes[heat] < wanted; heat++) {
+        wanted -= (double)histogram->bytes[heat];
     }
+    double bytes = (double)histogram->bytes[heat];
+    *ret_spared = bytes > wanted ? 1 - wanted / bytes : 0;
     return heat;
 }
 
@@ -81,7 +100,10 @@ void controller_decide(const struct controller_input *input,
                        struct controller_decision *ret_decision)
 {
     uint64_t excess = controller_excess_bytes(input->warm_used_bytes, input->warm_budget_bytes);
-    unsigned heat = excess > 0 ? heat_cut(&input->histogram, excess, input->warm_used_bytes) : 0;
+    bool thin = input->thin && input->rounds_in_vain == 0;
+    double share = excess > 0 ? (double)excess / (double)input->warm_used_bytes : 0, spared = 0;
+    share = thin ? CUT_SHARE_THIN : share > CUT_SHARE_MIN ? share : CUT_SHARE_MIN;
+    unsigned heat = excess > 0 ? heat_cut(&input->histogram, share, &spared) : 0;
     heat += input->rounds_in_vain * HEAT_STEP;
     if (heat > HEAT_MAX) {
         heat = HEAT_MAX;
@@ -101,12 +123,13 @@ void controller_decide(const struct controller_input *input,
     }
     *ret_decision = (struct controller_decision){
         .demote_heat_max = heat,
+        .spared_share = thin ? spared : 0,
         .demote_value_len_min = input->rounds_in_vain > 0 ? VALUE_LEN_MIN_URGENT : VALUE_LEN_MIN,
         .demote_batch_bytes = batch,
         /* Equally cold keys all leave with their batch. So the batch has no more keys than
          * necessary. */
         .demote_room_bytes = excess > DEMOTE_BYTES_MIN ? excess : DEMOTE_BYTES_MIN,
-        .repack_always = input->rounds_in_vain > 0 && input->sparse,
+        .repack_always = thin || (input->rounds_in_vain > 0 && input->sparse),
     };
 }
 
@@ -140,6 +163,12 @@ uint64_t controller_promotion_us(uint64_t value_len)
     return 2 * (MOVE_US + value_len / MOVE_BYTES_PER_US);
 }
 
+uint64_t controller_earned_us(uint64_t n, uint64_t granted_us)
+{
+    uint64_t left_us = granted_us < PROMOTE_US_MAX ? PROMOTE_US_MAX - granted_us : 0;
+    return n * READ_SAVED_US / 2 < left_us ? n * READ_SAVED_US / 2 : left_us;
+}
+
 const char *controller_reason_text(enum controller_reason reason)
 {
     static const char *const texts[] = {
@@ -160,15 +189,16 @@ const char *controller_admission_text(enum controller_admission admission)
     return texts[admission];
 }
 
-/* Demotion does not run in every window. Its last cut holds for a while, then fades. */
+/* Demotion does not run in every window. Its last cut holds, and falls by one degree at a time. */
 static void cut_follow(struct controller_state *state, const struct controller_window *window)
 {
     if (window->demoted) {
-        state->cut_heat = window->demote_heat_max;
-        state->cut_windows = 0;
-    } else if (++state->cut_windows >= CUT_WINDOWS_MAX) {
-        state->cut_heat -= state->cut_heat > 0;
-        state->cut_windows = 0;
+        unsigned aged = placement_cut_aged(state->cut_heat);
+        state->cut_heat = window->demote_heat_max > aged ? window->demote_heat_max : aged;
+    } else if (window->warm_has_room) {
+        state->cut_heat = 0;
+    } else if (window->halved) {
+        state->cut_heat = placement_cut_aged(state->cut_heat);
     }
 }
 
@@ -226,19 +256,21 @@ void controller_step(struct controller_state *state, const struct controller_win
     enum controller_admission admission = admission_follow(state, window);
     enum controller_reason reason = extra_heat_follow(state, window);
 
-    unsigned floor = state->cut_heat + 2;
-    if (floor <= PROMOTE_HEAT_MIN) {
-        floor = PROMOTE_HEAT_MIN;
-    } else if (reason == CONTROLLER_COLD_SHARE_HIGH && state->extra_heat == 0) {
+    unsigned floor = placement_rank_needed(window->eager, state->cut_heat);
+    if (floor > PROMOTE_HEAT_MIN && reason == CONTROLLER_COLD_SHARE_HIGH &&
+        state->extra_heat == 0) {
         reason = CONTROLLER_WARM_HOTTER;
     }
-    unsigned heat = floor + state->extra_heat;
+    unsigned heat = floor + (window->eager ? 0 : state->extra_heat);
+    floor = floor < HEAT_MAX ? floor : HEAT_MAX;
     /* The cold reads of one window: the faded sum has about three. */
     double us = state->reads_cold * (1 - FADING) * READ_SAVED_US / 2;
     us = us < PROMOTE_US_MAX ? us : PROMOTE_US_MAX;
     *ret_thresholds = (struct controller_thresholds){
         .promote_heat_min = heat < HEAT_MAX ? heat : HEAT_MAX,
         .admit_heat_min = ADMIT_HEAT_MIN + state->admit_extra_heat,
+        /* A warm tier that cannot hold the hot keys must not keep values out of memory. */
+        .deserving_rank = window->warm_values > window->hot_keys ? floor : 0,
         .promote_us_max = us > PROMOTE_US_MIN ? (uint64_t)us : PROMOTE_US_MIN,
         .reason = reason,
         .admission = admission,

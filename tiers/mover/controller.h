@@ -4,15 +4,19 @@
  * Demotion takes the coldest values, just enough to bring the warm tier back into its budget. The
  * mover's hand samples a histogram of value bytes by heat. From it follows the heat that cuts off
  * this part. Promotion asks for more heat than demotion took, so that a key does not move back and
- * forth. It asks for still more while few reads reach the cold tier.
+ * forth. It asks for still more while few reads reach the cold tier. Under an eager placement rule it
+ * asks for one read only.
  *
- * Both compare ranks: the heat of a key, less the cost of its size. The model counts time of the
+ * A promotion splits a full page, and only packing gets the room back. So demotion may be
+ * thin: it takes few values of each page, and the hand comes round to pack more often.
+ *
+ * Both compare ranks: that of the placement rule, less the cost of its size. The model counts time of the
  * disks:
  *
  * - A move takes 50 us, and 20 ns per byte. A promoted value pushes another one out, so that a
  *   promotion costs two moves.
  * - Each later read of the value saves 8 ms, the seek of a hard disk. The model expects as many
- *   later reads as the sketch counted recently.
+ *   later reads as the tracker counted recently.
  * - So a value loses one degree of heat for every 8 ms that its promotion costs: none below 200 KB,
  *   five at 1 MB.
  *
@@ -41,8 +45,9 @@ struct controller_histogram {
 
 void controller_histogram_add(struct controller_histogram *histogram, unsigned heat,
                               uint64_t bytes);
-/* Lets old samples fade. Call it before each new batch. */
-void controller_histogram_halve(struct controller_histogram *histogram);
+/* Lets old samples fade. Call it before each new batch. Enough of them stay that a folder of hot values
+ * does not pass for the whole warm tier. */
+void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes);
 
 struct controller_input {
     uint64_t warm_used_bytes;
@@ -51,11 +56,13 @@ struct controller_input {
     struct controller_histogram histogram;
     unsigned rounds_in_vain;       /* Rounds of the hand that did not reach the budget */
     bool sparse;                   /* Leaf pages would be fuller after packing */
+    bool thin;                     /* A moderate flow of promotions has filled the warm tier */
     uint64_t bytes_per_second_max; /* Limit of writing to the cold tier; 0: none */
 };
 
 struct controller_decision {
     unsigned demote_heat_max;      /* Keys up to this rank leave */
+    double spared_share;           /* Of the keys of exactly that rank, this share stays */
     uint32_t demote_value_len_min; /* Shorter values stay: a pointer would save nothing */
     /* Limits for the items of one transaction: bytes of their values, and bytes that they take in
      * the file. */
@@ -84,11 +91,14 @@ bool controller_pages_sparse(uint64_t used_bytes, uint64_t leaf_bytes);
 
 #define CONTROLLER_WINDOW_MS 1000
 
-/* The heat of a key less the cost of its value's size, 0 to HEAT_MAX. */
+/* The rank of a key under the placement rule, less the cost of its value's size, 0 to HEAT_MAX. */
 unsigned controller_rank(unsigned heat, uint64_t value_len);
 
 /* Disk time for promoting a value, in microseconds, by the model above. */
 uint64_t controller_promotion_us(uint64_t value_len);
+
+/* Disk time that `n` cold reads add to the allowance of a window, which has had `granted_us` so far. */
+uint64_t controller_earned_us(uint64_t n, uint64_t granted_us);
 
 /* Reasons for the heat that promotion asks for: name, counter of windows, text. */
 #define CONTROLLER_REASONS(X)                                                                      \
@@ -130,8 +140,7 @@ struct controller_state {
     unsigned calm_windows;
     unsigned admit_extra_heat; /* A full hot tier asks for this much above 2 */
     unsigned quiet_windows;
-    unsigned cut_heat;    /* Highest rank that demotion took recently */
-    unsigned cut_windows; /* Since demotion last took values */
+    unsigned cut_heat; /* Highest rank that demotion took recently */
 };
 
 struct controller_window {
@@ -142,11 +151,16 @@ struct controller_window {
     uint64_t hot_admitted;    /* By reads, in this window */
     bool demoted;             /* Demotion took values in this window, */
     unsigned demote_heat_max; /* up to this rank */
+    bool halved;              /* The counts of all keys were halved */
+    bool eager;               /* See placement_rule */
+    bool warm_has_room;       /* It is far below its budget */
+    uint64_t warm_values;
 };
 
 struct controller_thresholds {
     unsigned promote_heat_min; /* Lowest rank of cold values that may return */
     unsigned admit_heat_min;   /* Lowest heat of keys that enter a full hot tier */
+    unsigned deserving_rank;   /* Lowest rank of cold values that enter it; 0: any */
     uint64_t promote_us_max;   /* Disk time for promotions until the next window */
     enum controller_reason reason;
     enum controller_admission admission;

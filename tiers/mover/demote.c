@@ -1,7 +1,7 @@
 /* Demotion: moves the coldest values from the warm to the cold tier while the warm tier is over its
  * budget. Mover thread, and a producer thread while demotion is urgent.
  *
- * A hand goes round the user keys in key order. For each batch: sample the heat of its items, get
+ * A hand goes round the user keys in key order. For each batch: rank its items, get
  * the threshold from the controller, append the values at or below it to the cold tier, sync. Only
  * then one warm transaction turns them into pointers. It checks each item again. If an item has
  * changed or is no longer inline, it stays, and its appended record is dead from the start. Copies
@@ -38,6 +38,9 @@
 /* Demotion is urgent if the warm tier exceeds its budget by more than an eighth. */
 #define URGENT_SHARE 8
 
+/* Thin demotion writes about eight pages for each promotion. So it needs this many reads for each. */
+#define THIN_READS_MIN 12
+
 uint64_t mover_warm_budget(struct mover *mover)
 {
     struct warm_usage usage;
@@ -55,6 +58,24 @@ bool mover_demote_urgent(struct mover *mover, uint64_t leaving_bytes)
     return usage.used_bytes > budget + budget / URGENT_SHARE;
 }
 
+static void demotion_begin(struct mover *mover, const struct warm_usage *usage)
+{
+    struct mover_demotion *demotion = &mover->demotion;
+    struct tiers_stats totals = {0};
+    engine_counters_sum(mover->tiers, &totals);
+    uint64_t reads = totals.hits_hot + totals.hits_warm + totals.hits_cold;
+    uint64_t promoted = totals.promoted_warm_keys - demotion->promoted_seen;
+    uint64_t added = usage->keys > demotion->keys_seen ? usage->keys - demotion->keys_seen : 0;
+    demotion->active = true;
+    demotion->joined_round = mover->hand.key_len > 0;
+    /* If the leaves are a small part of the file, the values have pages of their own. */
+    demotion->thin = promoted > added && promoted * THIN_READS_MIN < reads - demotion->reads_seen &&
+                     usage->user_leaf_bytes > usage->used_bytes / 2;
+    demotion->keys_seen = usage->keys;
+    demotion->promoted_seen = totals.promoted_warm_keys;
+    demotion->reads_seen = reads;
+}
+
 bool mover_demote_due(struct mover *mover)
 {
     struct mover_demotion *demotion = &mover->demotion;
@@ -64,8 +85,8 @@ bool mover_demote_due(struct mover *mover)
         return false;
     }
     warm_usage(mover->tiers->warm, &usage);
-    if (usage.used_bytes > budget) {
-        demotion->active = true;
+    if (usage.used_bytes > budget && !demotion->active) {
+        demotion_begin(mover, &usage);
     }
     if (controller_excess_bytes(usage.used_bytes, budget) == 0) {
         demotion->active = false;
@@ -110,7 +131,7 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
     demotion->sparse = !batch->decision.repack_always &&
                        controller_pages_sparse(demotion->round_leaf_bytes, usage.user_leaf_bytes);
     bool all_tried = demotion->round_can_leave == 0 || controller_exhausted(&batch->decision);
-    if (demotion->round_keys == 0 && all_tried && !demotion->sparse) {
+    if (demotion->round_keys == 0 && all_tried && !demotion->sparse && !demotion->thin) {
         demotion->exhausted_bytes = usage.used_bytes;
         engine_event(
             mover->tiers, TIERS_EVENT_WARNING, "warm_over_budget",
@@ -120,7 +141,11 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
                 : "the index alone takes %llu bytes of warm_bytes; all values are cold",
             (unsigned long long)usage.used_bytes);
     }
-    demotion->rounds_in_vain++;
+    /* A thin round that has not sufficed is followed by an ordinary one. */
+    demotion->rounds_in_vain += !demotion->joined_round && !demotion->thin;
+    demotion->thin &= demotion->joined_round;
+    demotion->joined_round = false;
+    demotion->rounds++;
     demotion->round_keys = 0;
     demotion->round_leaf_bytes = 0;
     demotion->round_can_leave = 0;
@@ -137,6 +162,16 @@ static bool values_take(struct mover *mover, const struct demote_batch *batch)
     return mover_copies_take(mover, &batch->copies, &texts);
 }
 
+static unsigned rank_highest(const struct demote_batch *batch)
+{
+    unsigned highest = 0;
+    for (size_t i = 0; i < batch->n; i++) {
+        const struct demote_candidate *candidate = &batch->candidates[i];
+        highest = candidate->chosen && candidate->rank > highest ? candidate->rank : highest;
+    }
+    return highest;
+}
+
 /* Moves the pointers of a prepared batch. False: it failed. */
 static bool values_point(struct mover *mover, const struct demote_batch *batch)
 {
@@ -146,7 +181,10 @@ static bool values_point(struct mover *mover, const struct demote_batch *batch)
                                          "demoted values could not be indexed")) {
         return false;
     }
-    demotion->in_window |= batch->chosen_keys > 0;
+    if (batch->chosen_keys > 0) {
+        demotion->in_window = true;
+        demotion->rank_taken = rank_highest(batch);
+    }
     demotion->round_keys += batch->chosen_keys;
     demotion->round_can_leave += batch->can_leave;
     demotion->round_leaf_bytes += batch->leaf_bytes;

@@ -9,8 +9,13 @@ struct mover;
 
 /* A round begins and ends at the first key. */
 struct mover_demotion {
-    bool active;               /* Set above the budget, cleared a little below it */
+    bool active;       /* Set above the budget, cleared a little below it */
+    bool joined_round; /* It became active in the middle of this round */
+    bool thin;         /* See controller_input */
+    uint64_t keys_seen, promoted_seen, reads_seen; /* Totals when it last became active */
+    uint64_t rounds;
     bool in_window;            /* It took values in this window of the controller */
+    unsigned rank_taken;       /* The highest of the last batch that took values */
     uint64_t round_keys;       /* Demoted in this round of the hand */
     uint64_t round_leaf_bytes; /* Leaf bytes that the items seen in this round need */
     uint64_t round_can_leave;  /* Values of this round that could leave, whatever their heat */

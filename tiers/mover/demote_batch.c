@@ -36,7 +36,7 @@
 #define LARGE_VALUE_MIN (64u << 10)
 
 /* Repacking pays if the batch has lost at least this part (1 / REPACK_SHARE) of its bytes. */
-#define REPACK_SHARE 4
+#define REPACK_SHARE 16
 
 struct demote_batch *demote_batch_open(struct mover *mover)
 {
@@ -82,8 +82,13 @@ static void candidates_rank(struct demote_batch *batch, size_t from, const uint6
     for (size_t i = from; i < batch->n; i++) {
         struct demote_candidate *candidate = &batch->candidates[i];
         if (!candidate->item.cold && !candidate->kept) {
-            unsigned heat = heat_estimate(batch->mover->tiers->heat, hashes[i - from]);
-            candidate->rank = controller_rank(heat, candidate->item.value_len);
+            candidate->rank = placer_rank(batch->mover->tiers, hashes[i - from], candidate->key,
+                                          candidate->key_len, &candidate->item);
+            /* The odd factor changes with each round, so that other values are spared. */
+            candidate->lot = (float)(hashes[i - from] * (2 * batch->mover->demotion.rounds +
+                                                         0x9E3779B97F4A7C15u) >>
+                                     48) /
+                             0x10000;
             controller_histogram_add(&hand->histogram, candidate->rank, candidate->room);
         }
     }
@@ -121,7 +126,7 @@ static int candidates_take(struct demote_batch *batch)
             keep_warm_covers(batch->mover->tiers->keep_warm, candidate->key, candidate->key_len);
         if (!candidate->item.cold) {
             uint64_t hash = record_key_hash(TIERS_SPACE_USER, candidate->key, candidate->key_len);
-            heat_prefetch(batch->mover->tiers->heat, hash);
+            tracker_prefetch(heat_tracker(batch->mover->tiers->heat), hash);
             hashes[batch->n - from] = hash;
             candidate->room =
                 warm_item_bytes(batch->mover->tiers->warm, candidate->key_len, &candidate->item);
@@ -148,6 +153,7 @@ static void hand_decide(const struct demote_batch *batch)
         .histogram = mover->hand.histogram,
         .rounds_in_vain = mover->demotion.rounds_in_vain,
         .sparse = mover->demotion.sparse,
+        .thin = mover->demotion.thin && !mover_demote_urgent(mover, 0),
         .bytes_per_second_max =
             mover_demote_urgent(mover, 0) ? 0 : mover->copies.rate.bytes_per_second_max,
     };
@@ -175,7 +181,7 @@ static void collect_begin(struct demote_batch *batch, uint64_t leaving_bytes)
     batch->hand_before = batch->mover->hand;
     batch_reset(batch, leaving_bytes);
     hand_decide(batch);
-    controller_histogram_halve(&batch->mover->hand.histogram);
+    controller_histogram_fade(&batch->mover->hand.histogram, mover_warm_budget(batch->mover));
     batch->copies.step = COPIES_LOOK_UP;
     batch->copies.error = warm_read_begin(batch->read);
     batch->reading = batch->copies.error == 0;
@@ -211,7 +217,9 @@ static bool candidate_is_cold(const struct demote_batch *batch,
 {
     const struct controller_decision *decision = &batch->decision;
     return !candidate->item.cold && !candidate->kept &&
-           candidate->rank <= decision->demote_heat_max &&
+           (candidate->rank < decision->demote_heat_max ||
+            (candidate->rank == decision->demote_heat_max &&
+             candidate->lot >= decision->spared_share)) &&
            warm_stored_len(&candidate->item) >= decision->demote_value_len_min;
 }
 

@@ -32,7 +32,8 @@ struct demote_candidate {
     size_t key_len;
     struct warm_item item;
     uint64_t room; /* warm_item_bytes of an inline item */
-    unsigned rank; /* See controller_rank */
+    unsigned rank; /* See placer_rank */
+    float lot;     /* 0 to 1, by chance: decides among equal ranks */
     bool kept;     /* It must stay warm, and has no rank */
     bool chosen;
     struct cold_location location;

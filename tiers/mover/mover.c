@@ -31,14 +31,16 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     if (mover == NULL) {
         return TIERS_NO_MEMORY;
     }
-    int error = warm_read_open(tiers->warm, &mover->read);
+    mover->tiers = tiers;
+    int error = mover_placer_open(mover);
+    error = error ? error : warm_read_open(tiers->warm, &mover->read);
     if (error) {
+        mover_placer_close(mover);
         free(mover);
         return error;
     }
     pthread_mutex_init(&mover->mutex, NULL);
     pthread_mutex_init(&mover->deputy.turn, NULL);
-    mover->tiers = tiers;
     mover_requests_open(mover);
     mover_flush_open(mover);
     mover_copies_open(mover);
@@ -59,6 +61,7 @@ void mover_close(struct mover *mover)
         pthread_join(mover->thread, NULL);
     }
     mover_promote_close(mover);
+    mover_placer_close(mover);
     mover_compact_abandon(mover);
     mover_scrub_close(mover);
     mover_scrub_warm_close(mover);

@@ -27,14 +27,18 @@ int mover_flush(struct mover *mover);
 void mover_flush_soon(struct mover *mover);
 /* Applier. True: the engine is ready. False: on_ready will be called when it is. */
 bool mover_ready_or_notify(struct mover *mover);
-/* Readers. Offers a cold value that is read often; `record` lies at `location`. The queue takes its
+/* Readers. Offers a cold value for promotion; `record` lies at `location`. The queue takes its
  * own reference. It drops the offer if it is full. */
 void mover_offer(struct mover *mover, const struct tiers_record *record,
                  const struct cold_location *location);
+/* Readers. Whether the value of a cold item waits for its promotion. Then it needs no disk, and the
+ * caller releases *ret_record. */
+bool mover_offered(struct mover *mover, const struct warm_item *item,
+                   const struct tiers_record **ret_record);
 /* Readers. Reports a record that failed its check. Segment 0 in `location`: an inline value. */
 void mover_report_damage(struct mover *mover, const struct cold_location *location);
 
-/* Any thread. Fills in placement->control. */
+/* Any thread. Fills in placement->control and placement->rule. */
 void mover_placement(struct mover *mover, struct tiers_placement *placement);
 
 /* Mover thread, or a test without one. Does one step. True: there is more to do at once. */

@@ -14,6 +14,7 @@
 #include "mover/deputy.h"
 #include "mover/flush.h"
 #include "mover/mover.h"
+#include "mover/placer.h"
 #include "mover/promote.h"
 #include "mover/requests.h"
 #include "mover/scrub.h"
@@ -40,6 +41,7 @@ struct mover {
     struct demote_hand hand;
     struct mover_promotion promotion;
     struct mover_control control;
+    struct mover_placer placer;
     struct mover_copies copies;
     struct mover_compaction compaction;
     struct mover_compression compression;

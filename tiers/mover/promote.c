@@ -3,7 +3,8 @@
  *
  * Readers offer records, with the places where they read them. One transaction writes a batch of
  * offers. It skips items that have changed or moved since, and those that cost more than the
- * controller allows in this window. While the index alone is over the warm tier's budget, nothing
+ * controller allows in this window. Each cold read adds to that allowance, so that a burst of small values
+ * is not refused. Until its transaction, an offer answers the reads of its value. While the index alone is over the warm tier's budget, nothing
  * returns: it would have to leave again.
  *
  * A failure drops the batch. If the values are still read, readers offer them again.
@@ -17,22 +18,70 @@
 #define BATCH_FULL   64
 #define BATCH_AGE_MS 500
 
+/* An offer wakes the mover when the queue has reached this part of a limit. */
+#define WAKE_SHARE 8
+
+/* Needs the mutex. */
+static const struct tiers_record *offer_find(const struct mover_promotion *promotion,
+                                             uint64_t digest, const struct cold_location *location)
+{
+    for (uint16_t i = promotion->chains[digest % MOVER_OFFER_CHAINS]; i != 0;) {
+        const struct mover_offer *offer = &promotion->offers[i - 1];
+        if (copies_same_place(&offer->location, location) &&
+            tiers_record_digest(offer->record) == digest) {
+            return offer->record;
+        }
+        i = offer->next;
+    }
+    return NULL;
+}
+
+/* Needs the mutex. */
+static bool offers_press(const struct mover_promotion *promotion)
+{
+    return promotion->n_offers >= MOVER_OFFERS_MAX / WAKE_SHARE ||
+           promotion->offers_bytes >= MOVER_OFFER_BYTES_MAX / WAKE_SHARE;
+}
+
 void mover_offer(struct mover *mover, const struct tiers_record *record,
                  const struct cold_location *location)
 {
     struct mover_promotion *promotion = &mover->promotion;
+    uint64_t digest = tiers_record_digest(record);
     pthread_mutex_lock(&mover->mutex);
+    bool pressed = offers_press(promotion);
     if (promotion->n_offers < MOVER_OFFERS_MAX &&
-        promotion->offers_bytes + record->charge <= MOVER_OFFER_BYTES_MAX) {
+        promotion->offers_bytes + record->charge <= MOVER_OFFER_BYTES_MAX &&
+        offer_find(promotion, digest, location) == NULL) {
         if (promotion->n_offers == 0) {
             promotion->offers_since_ms = engine_now_ms(mover->tiers);
         }
+        uint16_t *chain = &promotion->chains[digest % MOVER_OFFER_CHAINS];
         tiers_record_retain(record);
         promotion->offers[promotion->n_offers++] =
-            (struct mover_offer){.record = record, .location = *location};
+            (struct mover_offer){.record = record, .location = *location, .next = *chain};
+        *chain = (uint16_t)promotion->n_offers;
         promotion->offers_bytes += record->charge;
     }
+    bool wakes = !pressed && offers_press(promotion);
     pthread_mutex_unlock(&mover->mutex);
+    if (wakes) {
+        mover_wake(mover);
+    }
+}
+
+bool mover_offered(struct mover *mover, const struct warm_item *item,
+                   const struct tiers_record **ret_record)
+{
+    pthread_mutex_lock(&mover->mutex);
+    const struct tiers_record *record =
+        offer_find(&mover->promotion, item->digest, &item->location);
+    if (record != NULL) {
+        tiers_record_retain(record);
+        *ret_record = record;
+    }
+    pthread_mutex_unlock(&mover->mutex);
+    return record != NULL;
 }
 
 static void offers_release(const struct mover_offer *offers, size_t n)
@@ -50,6 +99,17 @@ void mover_promote_close(struct mover *mover)
 void mover_promote_allow(struct mover *mover, uint64_t us)
 {
     mover->promotion.allowed_us = us;
+    mover->promotion.granted_us = us;
+}
+
+void mover_promote_earn(struct mover *mover, uint64_t cold_reads_total)
+{
+    struct mover_promotion *promotion = &mover->promotion;
+    uint64_t us =
+        controller_earned_us(cold_reads_total - promotion->cold_reads_seen, promotion->granted_us);
+    promotion->cold_reads_seen = cold_reads_total;
+    promotion->allowed_us += us;
+    promotion->granted_us += us;
 }
 
 bool mover_promote_due(struct mover *mover)
@@ -57,7 +117,7 @@ bool mover_promote_due(struct mover *mover)
     const struct mover_promotion *promotion = &mover->promotion;
     uint64_t now_ms = engine_now_ms(mover->tiers);
     pthread_mutex_lock(&mover->mutex);
-    bool due = promotion->n_offers >= BATCH_FULL ||
+    bool due = promotion->n_offers >= BATCH_FULL || offers_press(promotion) ||
                (promotion->n_offers > 0 && now_ms - promotion->offers_since_ms >= BATCH_AGE_MS);
     pthread_mutex_unlock(&mover->mutex);
     return due;
@@ -135,6 +195,7 @@ void mover_promote_batch(struct mover *mover)
     memcpy(offers, promotion->offers, n * sizeof(*offers));
     promotion->n_offers = 0;
     promotion->offers_bytes = 0;
+    memset(promotion->chains, 0, sizeof(promotion->chains));
     pthread_mutex_unlock(&mover->mutex);
 
     int error = 0;

@@ -8,7 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define MOVER_OFFERS_MAX      1024
+#define MOVER_OFFERS_MAX      8192
+#define MOVER_OFFER_CHAINS    1024
 #define MOVER_OFFER_BYTES_MAX (8u << 20)
 
 struct mover;
@@ -17,12 +18,16 @@ struct tiers_record;
 struct mover_offer {
     const struct tiers_record *record;
     struct cold_location location;
+    uint16_t next; /* In its chain: 1 + a place among the offers, or 0 */
 };
 
 struct mover_promotion {
     uint64_t allowed_us; /* Disk time that promotions may still take. Mover thread */
+    uint64_t granted_us; /* All that they were allowed in this window. Mover thread */
+    uint64_t cold_reads_seen;
     /* From readers. The mover's mutex guards the rest. */
     struct mover_offer offers[MOVER_OFFERS_MAX];
+    uint16_t chains[MOVER_OFFER_CHAINS]; /* By the record's digest; as `next` */
     size_t n_offers;
     size_t offers_bytes;
     uint64_t offers_since_ms;
@@ -37,5 +42,7 @@ bool mover_promote_due(struct mover *mover);
 void mover_promote_batch(struct mover *mover);
 /* Sets the disk time that promotions may take from now on. */
 void mover_promote_allow(struct mover *mover, uint64_t us);
+/* Adds the time that the cold reads since the last call have earned. */
+void mover_promote_earn(struct mover *mover, uint64_t cold_reads_total);
 
 #endif

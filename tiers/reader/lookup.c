@@ -11,7 +11,7 @@
 
 /* One hit in hot out of this many, on average, counts as heat. They are selected at random. All
  * threads share the heat counters, so that counting each hit would slow them down. */
-#define HEAT_SAMPLE_MEAN 8
+#define HEAT_SAMPLE_MEAN SHADOW_HIT_SHARE
 
 static void damage_report(struct tiers_reader *reader, const struct cold_location *location)
 {
@@ -35,24 +35,47 @@ static unsigned access_note(struct tiers_reader *reader, const struct query *que
         return 0;
     }
     engine_count(hits, 1);
-    return heat_touch(reader->tiers->heat, query->hash);
+    if (reader->unlisted) {
+        engine_count(&reader->tiers->hinted_reads, 1);
+    }
+    return engine_touch(reader->tiers, query->hash, SHADOW_READ);
 }
 
-static void record_admit(struct tiers_reader *reader, const struct query *query, unsigned heat,
+/* True: the record has entered the hot tier. */
+static bool record_admit(struct tiers_reader *reader, const struct query *query, unsigned heat,
                          const struct tiers_record *record)
 {
     struct tiers *tiers = reader->tiers;
     bool seldom = engine_seldom(tiers, heat);
     if (reader->quiet) {
-        return;
+        return false;
     }
     engine_sample(tiers, query->hash, record->charge, seldom ? SAMPLE_READ_SELDOM : SAMPLE_READ);
     if (seldom && !atomic_load_explicit(&tiers->hot_has_room, memory_order_relaxed)) {
-        return;
+        return false;
     }
-    if (hot_admit(tiers->hot, query->hash, record, query->ticket, seldom)) {
-        engine_count(&reader->counters.promoted_hot_keys, 1);
+    bool admitted = hot_admit(tiers->hot, query->hash, record, query->ticket, seldom);
+    engine_count(&reader->counters.promoted_hot_keys, admitted);
+    return admitted;
+}
+
+/* Counts a read of a cold value, and admits it. Returns whether it should be promoted. A value that
+ * enters memory always should: its further reads never come here. So it pushes out other records only
+ * if it deserves a place in the warm tier. */
+static bool cold_place(struct tiers_reader *reader, const struct query *query,
+                       const struct tiers_record *record)
+{
+    struct tiers *tiers = reader->tiers;
+    unsigned heat = access_note(reader, query, &reader->counters.hits_cold);
+    unsigned rank = engine_rule(tiers)->rank(tracker_get(heat_tracker(tiers->heat), query->hash));
+    bool deserves = rank >= atomic_load_explicit(&tiers->deserving_rank, memory_order_relaxed);
+    /* A hint names a value that is warm on another node. */
+    if (reader->unlisted) {
+        engine_count(&tiers->hinted_cold_reads, 1);
     }
+    return record_admit(reader, query, deserves ? heat : 0, record) || reader->unlisted ||
+           (deserves && controller_rank(rank, record->value_len) >=
+                            atomic_load_explicit(&tiers->promote_heat_min, memory_order_relaxed));
 }
 
 int reader_record_make(const struct query *query, const struct warm_item *item, const void *value,
@@ -171,11 +194,7 @@ void reader_cold_answered(struct tiers_reader *reader, const struct query *query
         damage_report(reader, location);
     } else if (status == 0) {
         reader->tier = TIERS_TIER_COLD;
-        unsigned heat = access_note(reader, query, &reader->counters.hits_cold);
-        record_admit(reader, query, heat, record);
-        if (!reader->quiet &&
-            controller_rank(heat, record->value_len) >=
-                atomic_load_explicit(&reader->tiers->promote_heat_min, memory_order_relaxed)) {
+        if (!reader->quiet && cold_place(reader, query, record)) {
             mover_offer(reader->tiers->mover, record, location);
         }
         hint_note(reader, HINT_PROMOTED, record);
@@ -185,7 +204,7 @@ void reader_cold_answered(struct tiers_reader *reader, const struct query *query
 void reader_heat_tell(struct tiers_reader *reader)
 {
     for (unsigned i = 0; i < reader->n_heat_hits; i++) {
-        heat_touch(reader->tiers->heat, reader->heat_hits[i]);
+        engine_touch(reader->tiers, reader->heat_hits[i], SHADOW_HIT);
     }
     reader->n_heat_hits = 0;
 }
@@ -221,12 +240,17 @@ static int missed_lookup(struct tiers_reader *reader, const struct query *query,
                          const struct tiers_record **ret_record, struct warm_item *ret_item,
                          enum stage *ret_stage)
 {
-    struct tiers_record *record = NULL;
+    struct tiers_record *made = NULL;
     int error = TIERS_NOT_FOUND;
     if (found == HOT_MISS) {
         heat_prefetch(reader->tiers->heat,
                       query->hash); /* access_note needs it after the look-up */
-        error = warm_lookup(reader, query, may_wait, &record, ret_item, ret_stage);
+        error = warm_lookup(reader, query, may_wait, &made, ret_item, ret_stage);
+    }
+    const struct tiers_record *record = made;
+    if (error == TIERS_PENDING && *ret_stage == STAGE_COLD &&
+        mover_offered(reader->tiers->mover, ret_item, &record)) {
+        error = 0;
     }
     if (error != TIERS_PENDING) {
         reader_warm_answered(reader, query, error, record);

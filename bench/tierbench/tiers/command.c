@@ -10,6 +10,7 @@
 #include "tierbench/tiers/play.h"
 #include "tierbench/tiers/plot.h"
 #include "tierbench/tiers/report.h"
+#include "tiers/tiers.h"
 
 #include <string.h>
 
@@ -30,6 +31,8 @@ static const struct option_entry entries[] = {
     OPTION(text, "value_bytes", source.value_bytes, "", 0, 0,
            "Size of values after compression: N, a range N-M, or trace for its sizes. [256; trace "
            "for a published format with sizes]"),
+    OPTION(text, "placement", placement, "", 0, 0,
+           "Only this row of the engine: default, frequency, scan, balanced or recency."),
     OPTION(text, "generate", source.generate, "", 0, 0, "Generated trace: zipf, shift or scan."),
     OPTION(count, "requests", source.requests, "0", 0, 1e18,
            "Number of requests; 0 plays the trace once."),
@@ -55,6 +58,12 @@ static const struct option_table table = {
     .n = sizeof(entries) / sizeof(entries[0]),
 };
 
+/* The rows of the engine. NULL behind the last. */
+static const char *row_name(size_t i)
+{
+    return i == 0 ? PLACEMENT_DEFAULT : tiers_placement_rule_at(i - 1);
+}
+
 /* Returns as options_parse(). */
 static int parse(struct placement_options *options, int argc, char **argv)
 {
@@ -68,6 +77,14 @@ static int parse(struct placement_options *options, int argc, char **argv)
         fputs("tierbench: give a trace file or --generate\n", stderr);
         return -1;
     }
+    const char *names[TIERS_PLACEMENT_RULES_MAX + 2] = {NULL};
+    for (size_t i = 0; row_name(i) != NULL; i++) {
+        names[i] = row_name(i);
+    }
+    if (options->placement[0] != '\0' &&
+        options_choose("placement", options->placement, names) < 0) {
+        return -1;
+    }
     if (options->rate > 0 && options->rate < 1e-6) {
         return options_refuse("rate", "", "give at least 0.000001");
     }
@@ -78,7 +95,12 @@ static int rows_measure(struct placement_result *result, struct source *source)
 {
     struct placement_row *rows = result->rows;
 
-    rows[result->n_rows++].placement = "default";
+    for (size_t i = 0; row_name(i) != NULL; i++) {
+        const char *only = result->options->placement;
+        if (only[0] == '\0' || strcmp(only, row_name(i)) == 0) {
+            rows[result->n_rows++].placement = row_name(i);
+        }
+    }
     for (size_t i = 0; i < result->n_rows; i++) {
         if (placement_play(result->options, source, &rows[i]) != 0) {
             return -1;

@@ -82,7 +82,8 @@ int placement_lru(struct source *source, uint64_t values, struct placement_row *
 }
 
 /* Each version of a key is an object of its own. So the cache keeps no value that is overwritten
- * before its next read, and each write is exactly one miss. */
+ * before its next read, and each write is exactly one miss. The warm-up has every key once: the cache begins the second half
+ * with the best values for it. So no cache of its size can have fewer misses there. */
 int placement_belady(struct source *source, uint64_t values, struct placement_row *ret_row)
 {
     if (source->keys + source->requests_max >= DELETED) {
@@ -93,7 +94,7 @@ int placement_belady(struct source *source, uint64_t values, struct placement_ro
     struct source_cursor cursor;
     struct source_request request;
     uint64_t writes = 0, misses = 0;
-    uint32_t n = 0, warmup = 0;
+    uint32_t n = 0;
     int error = -ENOMEM;
 
     if (versions == NULL || objects == NULL) {
@@ -105,23 +106,22 @@ int placement_belady(struct source *source, uint64_t values, struct placement_ro
     source_rewind(source);
     source_cursor_init(&cursor, 0);
     for (uint64_t i = 0; source_next(source, &cursor, &request); i++) {
-        if (i == source->requests_max / 2) {
-            warmup = n;
-            writes = 0;
-        }
+        bool counts = i >= source->requests_max / 2;
         if (request.op != 'r') {
-            versions[request.key] = request.op == 'w' ? n : DELETED;
-            writes += request.op == 'w';
+            versions[request.key] = request.op == 'd' ? DELETED
+                                    : counts          ? n
+                                                      : (uint32_t)request.key;
+            writes += request.op == 'w' && counts;
         }
-        if (versions[request.key] != DELETED) {
+        if (counts && versions[request.key] != DELETED) {
             objects[n++] = versions[request.key];
         }
     }
-    error = belady_misses(objects, n, warmup, values, &misses);
+    error = belady_misses(objects, n, source->keys, values, &misses);
     if (error == 0) {
         *ret_row = (struct placement_row){.placement = "belady",
                                           .warm_values = values,
-                                          .warm_reads = n - warmup - misses,
+                                          .warm_reads = n - source->keys - misses,
                                           .cold_reads = misses - writes};
     }
 

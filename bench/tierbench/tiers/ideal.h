@@ -1,5 +1,5 @@
 /* Two yardsticks for placement: one cache of equally large values under LRU, and under Belady's
- * algorithm. Both see what the engine sees: first a write of each key, then the requests. */
+ * algorithm. LRU sees what the engine sees: first a write of each key, then the requests. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_IDEAL_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_IDEAL_H
 

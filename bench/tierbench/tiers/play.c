@@ -8,6 +8,7 @@
 #include "tiers/testing.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define CLOCK_START_MS 1000
 #define LOAD_GROUP     64  /* Keys in one group while loading */
@@ -188,6 +189,7 @@ static int play_in(struct play *play, const char *dir, struct placement_row *row
     engine.cold_dir = dir;
     engine.hot_bytes = play->options->hot_bytes;
     engine.warm_bytes = play->options->warm_bytes;
+    engine.placement = strcmp(row->placement, PLACEMENT_DEFAULT) != 0 ? row->placement : NULL;
     engine.curve_off = true;
     engine.context = play;
     engine.on_event = on_event;

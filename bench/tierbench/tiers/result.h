@@ -5,12 +5,13 @@
 #include "tierbench/load/source.h"
 
 #define PLACEMENT_ROWS_MAX 16
+#define PLACEMENT_DEFAULT  "default" /* The row in which the engine chooses the rule */
 
 struct placement_options {
     struct source_options source;
     double rate; /* Requests per second; 0: by the trace's times */
     uint64_t hot_bytes, warm_bytes;
-    const char *dir, *format, *output, *report, *plot;
+    const char *placement, *dir, *format, *output, *report, *plot;
 };
 
 struct placement_row {

@@ -68,6 +68,20 @@ static json_t *policy_json(const struct tiers_placement_policy *policy)
     return object;
 }
 
+static json_t *rule_json(const struct tiers_placement_rule *rule)
+{
+    json_t *object = json_object(), *shares = json_object();
+
+    json_object_set_new(object, "rule", json_string(rule->name));
+    json_object_set_new(object, "reason", json_string(rule->reason));
+    json_object_set_new(object, "switches", json_integer(rule->switches));
+    for (size_t i = 0; i < rule->n_predicted; i++) {
+        json_object_set_new(shares, tiers_placement_rule_at(i), json_real(rule->cold_shares[i]));
+    }
+    json_object_set_new(object, "predicted_cold_share", shares);
+    return object;
+}
+
 static json_t *placement_json(const struct tiers_placement *placement)
 {
     json_t *object = json_object(), *reads = json_object(), *recent = json_array(),
@@ -83,6 +97,7 @@ static json_t *placement_json(const struct tiers_placement *placement)
     json_object_set_new(reads, "recent", recent);
     json_object_set_new(object, "reads", reads);
     json_object_set_new(object, "policy", policy_json(&placement->policy));
+    json_object_set_new(object, "placement", rule_json(&placement->rule));
     json_object_set_new(controller, "promote_heat_min", json_integer(placement->promote_heat_min));
     json_object_set_new(controller, "demote_heat_max", json_integer(placement->demote_heat_max));
     json_object_set_new(controller, "demoting", json_boolean(placement->demoting));

@@ -343,6 +343,119 @@ static void a_load_too_large_for_the_tiers_moves_little(void **state)
     assert_true(moves < 20 * READS / 20);
 }
 
+static void reopen(struct load *load, const char *placement)
+{
+    tiers_reader_close(load->reader);
+    load->f->options.placement = placement;
+    fixture_reopen(load->f, false);
+    assert_int_equal(tiers_reader_open(load->f->tiers, &load->reader), 0);
+}
+
+/* Reads `n` scattered keys once each, in ten parts with `pause_ms` behind each. Returns the cold reads. */
+static uint64_t poll_keys(struct load *load, size_t n, uint64_t pause_ms)
+{
+    uint64_t before = fixture_stats(load->f).hits_cold;
+    for (size_t i = 0; i < n; i++) {
+        read_key(load, i * 1579 % KEYS);
+        if (i % (n / 10) == n / 10 - 1) {
+            load->f->clock_ms += pause_ms;
+            fixture_settle(load->f);
+        }
+    }
+    return fixture_stats(load->f).hits_cold - before;
+}
+
+static void keys_that_are_read_every_hour_leave_the_cold_tier(void **state)
+{
+    struct load *load = *state;
+    enum { POLLED = 500, PAUSE_MS = 360000 };
+    assert_true(poll_keys(load, POLLED, PAUSE_MS) > POLLED / 3);
+    poll_keys(load, POLLED, PAUSE_MS);
+    poll_keys(load, POLLED, PAUSE_MS);
+    assert_in_range(poll_keys(load, POLLED, PAUSE_MS), 0, POLLED / 100);
+}
+
+/* Memory has room, so only the first read of each key gets past it. Then new keys fill the SSD. */
+static void what_is_read_from_memory_is_on_the_ssd_after_a_restart(void **state)
+{
+    struct load *load = *state;
+    enum { USED = 400 };
+    reopen(load, NULL);
+    assert_true(poll_keys(load, USED, CONTROLLER_WINDOW_MS) > USED / 3);
+    assert_int_equal(poll_keys(load, USED, CONTROLLER_WINDOW_MS), 0);
+    fixture_fill(load->f, load->model, KEYS, KEYS + KEYS / 2, VALUE_BYTES);
+    fixture_settle(load->f);
+    reopen(load, NULL);
+    assert_int_equal(poll_keys(load, USED, CONTROLLER_WINDOW_MS), 0);
+}
+
+/* The mover makes no step during the reads. */
+static void under_an_eager_rule_one_seek_serves_each_value_of_a_burst(void **state)
+{
+    struct load *load = *state;
+    reopen(load, "recency");
+    for (size_t i = 0; i < (size_t)2 * KEYS; i++) {
+        read_key(load, i % KEYS);
+    }
+    struct tiers_stats read = fixture_stats(load->f);
+    assert_true(read.cold_keys > 2000);
+    assert_int_equal(read.hits_cold, read.cold_keys);
+    fixture_settle(load->f);
+    assert_int_equal(fixture_stats(load->f).promoted_warm_keys, read.cold_keys);
+    model_expect_all(load->model, load->f->tiers);
+}
+
+static void a_value_that_waits_for_promotion_hides_no_write(void **state)
+{
+    struct load *load = *state;
+    reopen(load, "recency");
+    for (size_t i = 0; i < KEYS; i++) {
+        read_key(load, i);
+    }
+    fixture_fill(load->f, load->model, 0, KEYS, VALUE_BYTES);
+    while (mover_demote_due(load->f->tiers->mover)) {
+        mover_demote(load->f->tiers->mover);
+    }
+    assert_int_equal(fixture_stats(load->f).promoted_warm_keys, 0);
+    model_expect_all(load->model, load->f->tiers);
+}
+
+/* Each key is read twice, a short time apart. */
+static void placement_tells_the_rule_that_the_reads_have_chosen(void **state)
+{
+    struct load *load = *state;
+    struct tiers_placement placement;
+    tiers_placement(load->f->tiers, &placement);
+    assert_string_equal(placement.rule.name, "frequency");
+    assert_int_equal(placement.rule.n_predicted, 0);
+    for (size_t i = 0; i < KEYS; i++) {
+        read_key(load, (i + 20) * 1579 % KEYS);
+        read_key(load, i * 1579 % KEYS);
+        if (i % 200 == 199) {
+            load->f->clock_ms += CONTROLLER_WINDOW_MS;
+            fixture_settle(load->f);
+        }
+    }
+    tiers_placement(load->f->tiers, &placement);
+    print_message("%s: %s\n", placement.rule.name, placement.rule.reason);
+    unsigned rule = placement_rule_find(placement.rule.name);
+    assert_true(placement.rule.automatic && placement_rules[rule].eager);
+    assert_int_equal(placement.promote_heat_min, 1);
+    assert_int_equal(placement.rule.n_predicted, PLACEMENT_RULES);
+    assert_true(placement.rule.cold_shares[rule] < placement.rule.cold_shares[0] - 0.1);
+}
+
+static void an_unknown_rule_is_refused(void **state)
+{
+    struct load *load = *state;
+    struct tiers_options options = load->f->options;
+    struct tiers *tiers = NULL;
+    options.placement = "random";
+    assert_int_equal(tiers_open(&options, &tiers, load->f->text, sizeof(load->f->text)),
+                     TIERS_INVALID);
+    assert_string_equal(load->f->text, "no placement rule has the given name");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -357,6 +470,12 @@ int main(void)
         TEST(placement_tells_the_threshold_and_its_reason),
         TEST(every_window_is_counted_with_its_reasons),
         TEST(the_log_tells_every_change_of_a_threshold_in_a_line_each_ten_seconds),
+        TEST(keys_that_are_read_every_hour_leave_the_cold_tier),
+        TEST(what_is_read_from_memory_is_on_the_ssd_after_a_restart),
+        TEST(under_an_eager_rule_one_seek_serves_each_value_of_a_burst),
+        TEST(a_value_that_waits_for_promotion_hides_no_write),
+        TEST(placement_tells_the_rule_that_the_reads_have_chosen),
+        TEST(an_unknown_rule_is_refused),
 #undef TEST
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

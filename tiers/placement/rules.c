@@ -1,0 +1,59 @@
+/* The placement rules: see rules.h. */
+#include "placement/rules.h"
+
+#include "tiers/tiers.h"
+
+#include <string.h>
+
+/* Values of this rank never replace each other. */
+#define RANK_SETTLED (USE_MAX - 2)
+
+/* As TinyLFU: for steady popularity, and for loops. */
+static unsigned frequency_rank(struct key_use use)
+{
+    return use.count < RANK_SETTLED ? use.count : RANK_SETTLED;
+}
+
+/* For jobs that read each key once: a value that they have read leaves before one that they have yet to
+ * read. Otherwise as frequency. */
+static unsigned scan_rank(struct key_use use)
+{
+    if (use.count <= 1) {
+        return use.count + use.recency == 0;
+    }
+    return use.count < RANK_SETTLED ? use.count + 1u : RANK_SETTLED;
+}
+
+/* As LRFU: a value that was read once leaves soon, and each doubling of its reads buys time. */
+static unsigned balanced_rank(struct key_use use)
+{
+    static const uint8_t bonus[USE_MAX + 1] = {0, 1, 3, 4, 5, 5, 6, 6, 7, 7, 7, 7, 8, 8, 8, 8};
+    return use.recency / 2u + bonus[use.count];
+}
+
+/* As LRU: for keys that are popular for a short time. */
+static unsigned recency_rank(struct key_use use)
+{
+    return use.recency;
+}
+
+const struct placement_rule placement_rules[PLACEMENT_RULES] = {
+    {.name = "frequency", .rank = frequency_rank},
+    {.name = "scan", .rank = scan_rank},
+    {.name = "balanced", .rank = balanced_rank, .eager = true},
+    {.name = "recency", .rank = recency_rank, .eager = true},
+};
+
+unsigned placement_rule_find(const char *name)
+{
+    unsigned i = 0;
+    while (i < PLACEMENT_RULES && strcmp(placement_rules[i].name, name) != 0) {
+        i++;
+    }
+    return i;
+}
+
+const char *tiers_placement_rule_at(size_t i)
+{
+    return i < PLACEMENT_RULES ? placement_rules[i].name : NULL;
+}
