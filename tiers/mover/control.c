@@ -187,7 +187,7 @@ void mover_control_step(struct mover *mover)
                  controller_hot_has_room(atomic_load(&tiers->hot_has_room), in_hot.bytes,
                                          tiers->options.hot_bytes));
     atomic_store(&tiers->demote_heat_max, mover->hand.decision.demote_heat_max);
-    atomic_store(&tiers->demoting, mover->demotion.active);
+    atomic_store(&tiers->demoting, mover->demotion.active && mover->demotion.exhausted_bytes == 0);
     struct tiers_stats stats = {0};
     engine_counters_sum(tiers, &stats);
     if (mover_placer_step(mover, &stats, in_hot.keys)) {

@@ -196,8 +196,8 @@ void reader_cold_answered(struct tiers_reader *reader, const struct query *query
         reader->tier = TIERS_TIER_COLD;
         if (!reader->quiet && cold_place(reader, query, record)) {
             mover_offer(reader->tiers->mover, record, location);
+            hint_note(reader, HINT_PROMOTED, record);
         }
-        hint_note(reader, HINT_PROMOTED, record);
     }
 }
 

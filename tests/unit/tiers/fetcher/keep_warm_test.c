@@ -170,6 +170,10 @@ static void values_that_grow_far_beyond_the_budget_cause_few_rounds_of_demotion(
     }
     assert_in_range(rounds_in_vain, 1, 8);
     assert_int_equal(fixture_stats(f).cold_keys, 0);
+    struct tiers_placement placement;
+    store_turn(f);
+    tiers_placement(f->tiers, &placement);
+    assert_false(placement.demoting);
 }
 
 static void a_prefix_that_misses_its_keys_by_a_slash_or_a_star_gets_advice(void **state)
