@@ -8,11 +8,10 @@
 #include <glob.h>
 #include <stdlib.h>
 
-#define PARTS       60
+#define PARTS       50
 #define PART_KEYS   100
 #define VALUE_BYTES 1000
-/* Neither the first keys nor the last, which may have stayed in memory or on the SSD. */
-#define USED_PART 30
+#define USED_PART   30
 
 #define FLAGS "--hot-bytes=2MiB", "--warm-bytes=2MiB", "--flush-interval=50ms", "--heartbeat=50ms"
 
@@ -23,8 +22,15 @@ static uint64_t figure(const struct cluster *cluster, size_t node, const char *n
     return cluster_status_number(cluster, node, path);
 }
 
-static void parts_write(struct cluster *cluster, size_t nodes)
+/* Returns nodes with an empty memory, on which the parts 30 to 39 are cold for certain. The parts before them had to
+ * stay warm, and were more than the budget. */
+static struct cluster *cluster_filled(size_t nodes)
 {
+    struct cluster *cluster = cluster_new(nodes, (const char *const[]){FLAGS, NULL});
+    for (size_t node = 0; node < nodes; node++) {
+        cluster_node_flag(cluster, node, "--keep-warm=part 0,part 1,part 2");
+        cluster_node_run(cluster, node);
+    }
     static char body[PART_KEYS * (VALUE_BYTES + 32)], value[VALUE_BYTES + 1];
     for (unsigned part = 0; part < PARTS; part++) {
         char *end = body;
@@ -42,8 +48,13 @@ static void parts_write(struct cluster *cluster, size_t nodes)
     cluster_expect_agreement(cluster);
     for (size_t node = 0; node < nodes; node++) {
         WAIT_UNTIL(figure(cluster, node, "dirty_bytes") == 0 &&
-                   figure(cluster, node, "warm_used_bytes") <= 2u << 20);
+                   figure(cluster, node, "cold_keys") >= 15 * PART_KEYS &&
+                   http_says(cluster_address(cluster, node), "/tiers", 200, "\"demoting\": false"));
+        cluster_node_drop_flags(cluster, node, "--keep-warm");
     }
+    cluster_kill(cluster);
+    cluster_restart(cluster);
+    return cluster;
 }
 
 /* Reads each key of the part from that node itself. Returns how many the hard disk has answered. */
@@ -75,8 +86,7 @@ static bool read_until_both_have(struct cluster *cluster, size_t a, size_t b)
 
 static void followers_have_the_keys_in_use_even_one_that_was_down(void **state)
 {
-    struct cluster *cluster = cluster_start(3, (const char *const[]){FLAGS, NULL});
-    parts_write(cluster, 3);
+    struct cluster *cluster = cluster_filled(3);
     const size_t leader = cluster_wait_leader(cluster);
     const size_t up = (leader + 1) % 3, down = (leader + 2) % 3;
     cluster_node_kill(cluster, down);
@@ -129,8 +139,7 @@ static void kept_await(const struct cluster *cluster, size_t node, uint64_t keys
 static void keep_warm_holds_after_a_restore_and_a_state_transfer(void **state)
 {
     char flag[TEMP_FOLDER_PATH_BYTES + 64];
-    struct cluster *cluster = cluster_start(1, (const char *const[]){FLAGS, NULL});
-    parts_write(cluster, 1);
+    struct cluster *cluster = cluster_filled(1);
     TIERKV(0, "", cluster, "backup", file);
     cluster_stop(cluster);
 
