@@ -213,7 +213,7 @@ static void range_read(struct tiers_preload *preload, struct warm_read *snapshot
     const void *key = item->key_len > 0 ? from : NULL;
     size_t key_len = item->key_len;
     struct warm_item found;
-    bool is_found = key != NULL && warm_get(snapshot, item->space, key, key_len, &found) == 0;
+    bool is_found = key_len > 0 && warm_get(snapshot, item->space, key, key_len, &found) == 0;
     for (uint32_t n = 0; n <= item->range_keys_max && !atomic_load(&preload->is_closing); n++) {
         if (is_found && item->space == TIERS_SPACE_SYSTEM) {
             warm_value_prefetch(&found);
