@@ -40,7 +40,7 @@ static unsigned recency_rank(struct key_use use)
 const struct placement_rule placement_rules[PLACEMENT_RULES] = {
     {.name = "frequency", .rank = frequency_rank},
     {.name = "scan", .rank = scan_rank},
-    {.name = "balanced", .rank = balanced_rank, .eager = true},
+    {.name = "balanced", .rank = balanced_rank, .eager = true, .inexact = true},
     {.name = "recency", .rank = recency_rank, .eager = true},
 };
 

@@ -12,6 +12,8 @@ struct placement_rule {
     unsigned (*rank)(struct key_use use);
     /* True: every cold read promotes its value. False: the value must outrank those that leave. */
     bool eager;
+    /* Its ranks lie close together, so that demotion is less exact than its shadow. */
+    bool inexact;
 };
 
 /* An engine that chooses by itself begins with the first one. */

@@ -25,6 +25,8 @@
 #define MOVES_COST_MAX 0.009
 /* An unused value that was pushed out, if its read is sure to come. That read then counts, too. */
 #define LOST_COST 0.5
+/* In standard deviations. It exceeds the lead that a switch needs, so an inexact rule loses a tie. */
+#define INEXACT_COST 1.25
 
 struct key {
     uint64_t hash;
@@ -295,7 +297,8 @@ static double cost_of(const struct shadows *shadows, unsigned rule)
                     fmax(1, shadows->keys - (double)shadows->n);
     double moves =
         fmin(MOVE_COST * shadow->moves, MOVES_COST_MAX * (shadows->reads + shadows->hits));
-    return shadow->misses + moves + LOST_COST * fmin(1, chance) * shadow->lost;
+    double doubt = placement_rules[rule].inexact ? INEXACT_COST * sqrt(shadow->misses) : 0;
+    return shadow->misses + moves + doubt + LOST_COST * fmin(1, chance) * shadow->lost;
 }
 
 unsigned shadows_choose(const struct shadows *shadows, unsigned current)
