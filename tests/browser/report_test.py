@@ -161,8 +161,9 @@ class ReportTest(unittest.TestCase):
                                        "json", "--value-bytes", "4000", "--warm-bytes", "2MiB"))
         self.assertEqual(self.figures(), ["Reads by tier", "Work of the disks"])
         self.assertEqual(self.texts("#figure-1 .wide .name"), [row["placement"] for row in results["rows"]])
+        shares = [row["cold_share"] for row in results["rows"]]
         self.assertEqual([title.split()[2] for title in self.texts("#figure-1 .wide rect.cold title")],
-                         [f"{row['cold_share'] * 100:.2f}" for row in results["rows"]])
+                         [f"{share * 100:.2f}" for share in shares if share > 0])
         self.assert_layout()
         self.assert_screenshot("dark", NARROW)
         for number in (0.0, 1e30, None):

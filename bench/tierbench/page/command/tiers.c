@@ -52,12 +52,22 @@ static double cold_share_of(const json_t *rows, const char *placement)
     return NAN;
 }
 
+static bool has_reads(const json_t *rows)
+{
+    for (size_t tier = 0; tier < TIERS; tier++) {
+        if (member_number(json_array_get(rows, 0), columns[tier].member) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void write_answer(struct page *page, const json_t *rows)
 {
     double own = cold_share_of(rows, "default"), lru = cold_share_of(rows, "lru");
     double belady = cold_share_of(rows, "belady");
 
-    if (!isnan(own + lru + belady)) {
+    if (has_reads(rows) && !isnan(own + lru + belady)) {
         fprintf(page->out,
                 "<p class=\"answer\">With the default placement, <b>%s of the reads reach the hard "
                 "disk</b>. An LRU cache of the SSD's size misses %s. Belady's algorithm, which "
@@ -177,6 +187,10 @@ void page_of_tiers(struct page *page, const json_t *results)
     member_fact(page, "Memory", results, "hot_bytes", NUMBER_BYTES);
     member_fact(page, "SSD", results, "warm_bytes", NUMBER_BYTES);
     html_facts_end(page);
+    if (!has_reads(rows)) {
+        html_remark(page, "No tier answered a read.");
+        return;
+    }
     html_figure_begin(page, "Reads by tier",
                       "In the second half of the trace. The number is the share of the hard disk; "
                       "lower is better. lru and belady are one cache of as many values as the SSD "
