@@ -393,18 +393,25 @@ static void a_segment_that_was_dropped_does_not_come_back(void **state)
             (void)mover_step(mover);
         }
     }
+    /* Older segments are empty, too, and would be dropped first. */
+    for (unsigned i = 0; i < 20; i++) {
+        f->clock_ms += 3000;
+        (void)mover_compact_step(mover);
+    }
     libc_faults_set(&no_room);
-    for (unsigned i = 0; mover->batches_since_compaction < 2 && i < 100; i++) {
+    /* The next step must be one of compaction. */
+    for (unsigned step = 0; (id == 0 || mover->batches_since_compaction < 2) && step < 100;
+         step++) {
         f->clock_ms += 3000;
         (void)mover_step(mover);
-    }
-    libc_faults_set(NULL);
-    for (size_t i = 0; i < mover->copies.n_pending && id == 0; i++) {
-        if (rows_check(f, mover->copies.pending[i].id) &&
-            !cold_segment_active(f->tiers->cold, mover->copies.pending[i].id)) {
-            id = mover->copies.pending[i].id;
+        for (size_t i = 0; i < mover->copies.n_pending && id == 0; i++) {
+            if (rows_check(f, mover->copies.pending[i].id) &&
+                !cold_segment_active(f->tiers->cold, mover->copies.pending[i].id)) {
+                id = mover->copies.pending[i].id;
+            }
         }
     }
+    libc_faults_set(NULL);
     assert_true(id != 0);
     f->clock_ms += 3000;
     for (unsigned i = 0; i < 100 && (rows_check(f, id) || is_pending(mover, id)); i++) {
