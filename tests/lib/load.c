@@ -66,9 +66,9 @@ static size_t value_make(const struct load *load, const char *key, uint64_t numb
     size_t head = (size_t)snprintf(ret_value, KEY_BYTES_MAX + 24, "%" PRIu64 ":%s:", number, key);
     random_init(&random, number * 31 + load->options.seed);
     size_t length = head + random_below(&random, load->options.value_bytes - head);
+    /* The alphabet lets a test find values on the wire. The rest keeps most of its size in the tiers. */
     for (size_t i = head; i < length; i++) {
-        ret_value[i] =
-            (char)('a' + random_below(&random, 26)); /* Keeps most of its size in the tiers */
+        ret_value[i] = (char)('a' + (i - head < 26 ? i - head : random_below(&random, 26)));
     }
     return length;
 }
