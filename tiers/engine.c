@@ -28,6 +28,9 @@
 #define UNCACHED_PAGES_MAX 32768
 /* See generation_is_old. */
 #define BUSY_KEYS 2048
+/* See engine_heat_is_worth_copying. */
+#define HEAT_BYTES_SMALL  (1u << 20)
+#define DATA_PER_HEAT_MIN 8
 
 /* ---- Clock, events, failure ---- */
 
@@ -495,6 +498,15 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
     engine_counters_sum(tiers, ret_stats);
     profiler_stats(tiers->profiler, ret_stats);
     fetcher_stats(tiers->fetcher, ret_stats);
+}
+
+bool engine_heat_is_worth_copying(struct tiers *tiers)
+{
+    const uint64_t bytes = heat_bytes(tiers->heat);
+    struct warm_usage usage;
+    warm_usage(tiers->warm, &usage);
+    return bytes <= HEAT_BYTES_SMALL || usage.cold_keys > 0 ||
+           usage.used_bytes >= DATA_PER_HEAT_MIN * bytes;
 }
 
 uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)

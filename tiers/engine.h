@@ -244,6 +244,10 @@ int reader_open_quiet(struct tiers *tiers, struct tiers_reader **ret_reader);
 /* In reader.c. Opens a reader whose reads move values, but count as no hits and give no hints. */
 int reader_open_unlisted(struct tiers *tiers, struct tiers_reader **ret_reader);
 
+/* Whether to save or send the heat. Its size follows the budgets, so it can be many times that of a
+ * small store, which has nothing to place. Any thread. */
+bool engine_heat_is_worth_copying(struct tiers *tiers);
+
 /* Adds up the counters of all readers, open and closed, and of the mover. Any thread. */
 void engine_counters_sum(struct tiers *tiers, struct tiers_stats *stats);
 

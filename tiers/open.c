@@ -42,11 +42,12 @@
 /* Per reader, which has a buffer for each. Further reads wait in its queue */
 #define DISK_DEPTH_MAX         128
 #define HEAT_BYTES_MIN         (32ull << 10)
-#define HEAT_BYTES_MAX         (64ull << 20)
 #define HEAT_COUNTERS_PER_BYTE 2
 /* The sketch has a byte for this many of hot_bytes, and the tracker one for this many of warm_bytes. */
-#define SKETCH_SHARE  128
-#define TRACKER_SHARE 32
+#define SKETCH_SHARE      128
+#define TRACKER_SHARE     32
+#define SKETCH_BYTES_MAX  (8ull << 20)
+#define TRACKER_BYTES_MAX (16ull << 20)
 /* Sketch and tracker may take this much beside hot_bytes. The rest counts as hot bytes, of which they
  * take at most a tenth. */
 #define HEAT_BYTES_FREE (4ull << 20)
@@ -241,10 +242,10 @@ static int cold_tier_open(struct tiers *tiers, char *error_text, size_t error_te
 }
 
 /* The largest power of two up to `wanted`, within the limits for sketch and tracker. */
-static size_t heat_part_bytes(uint64_t wanted)
+static size_t heat_part_bytes(uint64_t wanted, uint64_t most)
 {
     uint64_t bytes = HEAT_BYTES_MIN;
-    while (bytes * 2 <= wanted && bytes < HEAT_BYTES_MAX) {
+    while (bytes * 2 <= wanted && bytes < most) {
         bytes *= 2;
     }
     return (size_t)bytes;
@@ -255,10 +256,11 @@ static int heat_open(struct tiers *tiers)
     const struct tiers_options *options = &tiers->options;
     uint64_t wanted = options->warm_bytes / TRACKER_SHARE;
     uint64_t most = options->hot_bytes / 16 + HEAT_BYTES_FREE / 2;
-    tiers->heat =
-        heat_new(heat_part_bytes(options->hot_bytes / SKETCH_SHARE) * HEAT_COUNTERS_PER_BYTE);
+    tiers->heat = heat_new(heat_part_bytes(options->hot_bytes / SKETCH_SHARE, SKETCH_BYTES_MAX) *
+                           HEAT_COUNTERS_PER_BYTE);
     return tiers->heat != NULL &&
-                   heat_tracker_resize(tiers->heat, heat_part_bytes(wanted < most ? wanted : most))
+                   heat_tracker_resize(tiers->heat, heat_part_bytes(wanted < most ? wanted : most,
+                                                                    TRACKER_BYTES_MAX))
                ? 0
                : TIERS_NO_MEMORY;
 }

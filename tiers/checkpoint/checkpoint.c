@@ -284,7 +284,7 @@ static int stream_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint_si
 int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint_sink sink,
                            void *context)
 {
-    return stream_write(checkpoint, sink, context, true);
+    return stream_write(checkpoint, sink, context, engine_heat_is_worth_copying(checkpoint->tiers));
 }
 
 static int later_part_write(void *context, const void *bytes, size_t n)

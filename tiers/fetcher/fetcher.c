@@ -271,7 +271,8 @@ static void heat_keep(struct fetcher *fetcher)
     engine_counters_sum(tiers, &stats);
     const uint64_t accesses = stats.hits_hot + stats.hits_warm + stats.hits_cold +
                               stats.flushed_keys + atomic_load(&tiers->hints->received);
-    if (accesses != fetcher->accesses_saved && disk_has_room(fetcher, heat_bytes(tiers->heat)) &&
+    if (accesses != fetcher->accesses_saved && engine_heat_is_worth_copying(tiers) &&
+        disk_has_room(fetcher, heat_bytes(tiers->heat)) &&
         heat_file_save(fetcher->warm_dir, tiers->heat)) {
         fetcher->accesses_saved = accesses;
     }
