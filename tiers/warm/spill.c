@@ -11,10 +11,24 @@
 #include "warm/private.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* LMDB reserves twice the pages of a value, and keeps at most 2^17 changed ones. */
 #define HUGE_VALUE_PAGES (1u << 16)
+
+/* The first fields of an MDB_txn, in the versions from 0.9.PATCH_FIRST to 0.9.PATCH_LAST. */
+#define PATCH_FIRST 17
+#define PATCH_LAST  24
+struct txn_head {
+    void *parent_and_child[2];
+    size_t next_page;
+    size_t id;
+    MDB_env *env;
+    void *free_and_loose_pages[2];
+    int n_loose_pages;
+    size_t *spilled_pages; /* Its allocation begins one word earlier */
+};
 
 static int pages_spill(struct warm_write *write)
 {
@@ -47,4 +61,24 @@ int warm_spill_if_due(struct warm_write *write, struct warm_spill *spill, enum t
     }
     spill->bytes = 0;
     return pages_spill(write);
+}
+
+/* Before 0.9.25, LMDB never frees the list of spilled pages, which takes 1 MiB (ITS#9155). Without the
+ * list, LMDB takes a spilled page for an old one: it reads it from the file, and copies it before a
+ * change. So the commit needs no list, and a library with the fix finds nothing to free twice. */
+void warm_spill_end(struct warm_write *write)
+{
+    int major = 0;
+    int minor = 0;
+    int patch = 0;
+    (void)mdb_version(&major, &minor, &patch);
+    if (major != 0 || minor != 9 || patch < PATCH_FIRST || patch > PATCH_LAST) {
+        return;
+    }
+    struct txn_head *head = (struct txn_head *)write->txn;
+    if (head->env == write->warm->env && head->id == mdb_txn_id(write->txn) &&
+        head->spilled_pages != NULL) {
+        free(head->spilled_pages - 1);
+        head->spilled_pages = NULL;
+    }
 }

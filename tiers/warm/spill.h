@@ -22,4 +22,7 @@ struct warm_spill {
 int warm_spill_if_due(struct warm_write *write, struct warm_spill *spill, enum tiers_space space,
                       uint64_t bytes);
 
+/* Frees what old versions of LMDB would leak. Call it right before the commit or the abort. */
+void warm_spill_end(struct warm_write *write);
+
 #endif

@@ -13,6 +13,7 @@
 #include "warm/item.h"
 #include "warm/page_fill.h"
 #include "warm/scrub.h"
+#include "warm/spill.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -109,6 +110,7 @@ int warm_write_begin(struct warm *warm, struct warm_write **ret_write)
 void warm_write_abort(struct warm_write *write)
 {
     warm_buffer_trim(&write->warm->encoder.frame);
+    warm_spill_end(write);
     mdb_txn_abort(write->txn);
     free(write);
 }
@@ -145,6 +147,7 @@ int warm_write_commit(struct warm_write *write)
         return error;
     }
     warm_buffer_trim(&warm->encoder.frame);
+    warm_spill_end(write);
     error = warm_write_error(write, mdb_txn_commit(write->txn));
     if (error == 0) {
         warm->census = write->census;

@@ -119,6 +119,25 @@ static void a_full_disk_between_two_spills_loses_nothing(void **state)
     model_expect_all(f->model, f->tiers);
 }
 
+static void a_transaction_that_has_spilled_leaves_no_memory_behind(void **state)
+{
+    struct fixture *f = *state;
+    const struct mallinfo2 before = mallinfo2();
+    for (unsigned i = 0; i < 8; i++) {
+        struct warm_write *write = NULL;
+        struct warm_spill spill = {0};
+        assert_int_equal(warm_write_begin(f->tiers->warm, &write), 0);
+        assert_int_equal(warm_spill_if_due(write, &spill, TIERS_SPACE_USER, WARM_SPILL_BYTES), 0);
+        if (i % 2 == 0) {
+            assert_int_equal(warm_write_commit(write), 0);
+        } else {
+            warm_write_abort(write);
+        }
+    }
+    const struct mallinfo2 after = mallinfo2();
+    assert_in_range(after.uordblks + after.hblkhd, 0, before.uordblks + before.hblkhd + (1u << 20));
+}
+
 static void random_small_keys_share_the_pages_of_a_flush(void **state)
 {
     struct fixture *f = *state;
@@ -171,6 +190,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_flush_of_many_pages_keeps_few_in_memory),
         TEST(a_full_disk_between_two_spills_loses_nothing),
+        TEST(a_transaction_that_has_spilled_leaves_no_memory_behind),
         TEST(random_small_keys_share_the_pages_of_a_flush),
         TEST(the_default_interval_is_longer_while_many_keys_come),
     };
