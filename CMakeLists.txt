@@ -63,9 +63,9 @@ if(TIERKV_SANITIZE)
 endif()
 if(TIERKV_SANITIZE MATCHES thread)
   # Taken by each program, whether or not it calls syscall() itself: its libraries do.
-  add_library(visible_descriptors STATIC tests/sanitizer/visible_descriptors.c)
+  add_library(visible_descriptors STATIC tests/sanitizer/visible_descriptors.c tests/sanitizer/visible_rings.c)
   link_libraries(visible_descriptors)
-  add_link_options(-Wl,-u,syscall)
+  add_link_options(-Wl,-u,syscall -Wl,-u,rings_closed)
 endif()
 if(TIERKV_SANITIZE MATCHES address AND NOT TIERKV_FUZZ)
   # Taken by each program, since only libh2o calls its functions.
