@@ -68,6 +68,9 @@ void catch_up_turn(struct replica *replica)
 {
     struct catch_up *catch_up = &replica->catch_up;
     const uint64_t now = replica_now_ms(replica);
+    if (recovery_is_under_way(replica)) {
+        return;
+    }
     if (status_leads(replica)) {
         current_note(replica, now);
     } else if (state_cluster_version(replica->state) == 0) {

@@ -150,6 +150,14 @@ int recovery_resume(struct replica *replica, char *error_text, size_t error_text
                           error_text_size);
 }
 
+bool recovery_is_under_way(const struct replica *replica)
+{
+    const struct identity *own = &replica->identity;
+    return own->recovery == IDENTITY_RECOVERY_BEGUN &&
+           state_cluster_id(replica->state) ==
+               (own->cluster_id != 0 ? own->cluster_id : replica->options.restored_cluster_id);
+}
+
 void recovery_propose(struct replica *replica, uint64_t cluster_id)
 {
     struct tiers_position position;

@@ -20,5 +20,7 @@ int recovery_open(struct replica *replica, char *error_text, size_t error_text_s
 int recovery_resume(struct replica *replica, char *error_text, size_t error_text_size);
 /* Raft loop. For a leader, if a recovery is due: proposes the id of the new cluster. */
 void recovery_propose(struct replica *replica, uint64_t cluster_id);
+/* Whether the state is still that of the old cluster, whose clients know later revisions. */
+bool recovery_is_under_way(const struct replica *replica);
 
 #endif

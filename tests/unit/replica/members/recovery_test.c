@@ -3,6 +3,8 @@
 
 #include "peer/identity.h"
 
+#include <sched.h>
+
 /* Two of three are gone for good: the third goes on alone, with all that was acknowledged, as
  * another cluster, with which those of the old one cannot be mixed up. */
 static void a_lost_majority_is_recovered_from_by_force(void **state)
@@ -22,6 +24,13 @@ static void a_lost_majority_is_recovered_from_by_force(void **state)
     survivor->force_new_cluster = true;
     node_start(survivor, false);
     survivor->force_new_cluster = false;
+    /* It is never ready as the old cluster. No pause: that would last for one write of the log. */
+    struct replica_status first = status_of(survivor);
+    for (uint64_t end_ms = clock_now_ms() + WAIT_MS_MAX; !first.caught_up; sched_yield()) {
+        assert_true(clock_now_ms() < end_ms);
+        first = status_of(survivor);
+    }
+    assert_true(first.cluster_id != cluster_before);
     assert_ptr_equal(wait_for_leader(fixture), survivor);
     assert_int_equal(put(survivor, "a", "2"), 0);
     expect_voters(survivor, 1);
