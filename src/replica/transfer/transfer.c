@@ -1,4 +1,4 @@
-/* What both sides of a state transfer use: threads of low priority, and blocking sockets with a time limit. */
+/* What both sides of a state transfer use: threads, and blocking sockets with a time limit. */
 #include "replica/transfer/transfer.h"
 
 #include <errno.h>
@@ -6,7 +6,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -14,15 +13,10 @@
 /* Without progress for this long, the other side counts as gone. It may have to sync gigabytes at
  * the end. */
 #define SILENCE_SECONDS_MAX 30
-#define NICE_MORE           10
 
 void transfer_thread_begin(void)
 {
-    id_t thread = (id_t)gettid();
     pthread_setname_np(pthread_self(), "transfer");
-    /* On Linux this changes only the calling thread. If it is refused, the priority stays the
-     * same. */
-    (void)setpriority(PRIO_PROCESS, thread, getpriority(PRIO_PROCESS, thread) + NICE_MORE);
 }
 
 void transfer_socket_configure(int fd)

@@ -83,7 +83,8 @@ int transfer_send(int fd, const void *bytes, size_t n);
 int transfer_receive(int fd, void *bytes, size_t n);
 /* Makes the socket blocking, with a time limit for each read and write. */
 void transfer_socket_configure(int fd);
-/* For the threads of a transfer: lowers their priority, so that other threads come first. */
+/* Names the calling thread. Its priority stays: the cluster lacks a member until the transfer ends, and
+ * other programs on a busy machine would get the time. */
 void transfer_thread_begin(void);
 
 #endif
