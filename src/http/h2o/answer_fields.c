@@ -23,14 +23,14 @@
 #define SIZE_UPDATE      0x20
 #define SIZE_UPDATE_BITS 5
 
-#define STATIC_STATUS         8
-#define STATIC_CONTENT_LENGTH 28
-#define STATIC_N              61
-#define TABLE_BYTES_DEFAULT   4096
-#define ENTRY_BYTES           32 /* Size of an entry without its texts */
+#define STATIC_STATUS       8
+#define STATIC_N            61
+#define TABLE_BYTES_DEFAULT 4096
+#define ENTRY_BYTES         32 /* Size of an entry without its texts */
 
 /* Needed in addition to the texts of a field: its first byte and three numbers. */
 #define FIELD_BYTES_MAX (1 + 3 * 10)
+#define DIGITS_MAX      20
 
 static char term_name[] = "tierkv-term", leader_name[] = "tierkv-leader";
 static char type_options_name[] = "x-content-type-options";
@@ -68,6 +68,8 @@ enum {
     KEPT_CONTENT_TYPE,
     KEPT_DATE,
     KEPT_SERVER,
+    KEPT_ETAG, /* From here on only if two answers in a row have the same value */
+    KEPT_CONTENT_LENGTH,
     KEPT_N
 };
 _Static_assert(KEPT_N == ANSWER_FIELDS_KEPT_N, "each has its place");
@@ -79,6 +81,9 @@ static struct answer_field_kept *kept_find(struct answer_fields *fields, const h
     }
     if (name == &H2O_TOKEN_CACHE_CONTROL->buf) {
         return &fields->kept[KEPT_CACHE_CONTROL];
+    }
+    if (name == &H2O_TOKEN_ETAG->buf) {
+        return &fields->kept[KEPT_ETAG];
     }
     return name == &H2O_TOKEN_CONTENT_TYPE->buf ? &fields->kept[KEPT_CONTENT_TYPE] : NULL;
 }
@@ -95,9 +100,16 @@ static bool table_add(struct answer_fields *fields, struct answer_field_kept *ke
     if (value->len > sizeof(kept->value) || bytes > table_bytes_max(fields)) {
         return false;
     }
-    kept->is_added = true;
+    const bool is_due =
+        kept < &fields->kept[KEPT_ETAG] ||
+        (kept->value_len == value->len && memcmp(kept->value, value->base, value->len) == 0);
+    kept->is_added = is_due;
+    kept->reference = 0;
     kept->value_len = (unsigned char)value->len;
     memcpy(kept->value, value->base, value->len);
+    if (!is_due) {
+        return false;
+    }
     kept->earlier_n = fields->added_n++;
     kept->earlier_bytes = fields->added_bytes;
     fields->added_bytes += bytes;
@@ -189,16 +201,14 @@ __attribute__((always_inline)) static inline uint8_t *field_write(struct answer_
     return field_spell(fields, kept, out, name, value);
 }
 
-static uint8_t *decimal_write(uint8_t *out, uint8_t in_static_table, uint64_t number)
+static h2o_iovec_t decimal_of(uint64_t number, char digits[DIGITS_MAX])
 {
-    char digits[20];
     size_t n = 0;
     do {
-        digits[sizeof(digits) - ++n] = (char)('0' + number % 10);
+        digits[DIGITS_MAX - ++n] = (char)('0' + number % 10);
         number /= 10;
     } while (number > 0);
-    out = number_write(out, LITERAL, LITERAL_BITS, in_static_table);
-    return text_write(out, digits + sizeof(digits) - n, n);
+    return h2o_iovec_init(digits + DIGITS_MAX - n, n);
 }
 
 static uint8_t *status_write(uint8_t *out, int status)
@@ -209,7 +219,9 @@ static uint8_t *status_write(uint8_t *out, int status)
             return number_write(out, INDEXED, INDEXED_BITS, STATIC_STATUS + i);
         }
     }
-    return decimal_write(out, STATIC_STATUS, (uint64_t)status);
+    char digits[DIGITS_MAX];
+    const h2o_iovec_t text = decimal_of((uint64_t)status, digits);
+    return text_write(number_write(out, LITERAL, LITERAL_BITS, STATIC_STATUS), text.base, text.len);
 }
 
 size_t answer_fields_begin(struct answer_fields *fields, uint32_t bytes_max, uint8_t *out)
@@ -284,7 +296,10 @@ void h2o_hpack_flatten_response(h2o_buffer_t **buf, h2o_hpack_header_table_t *he
     out = field_write(fields, &fields->kept[KEPT_SERVER], out, &H2O_TOKEN_SERVER->buf, server_name);
     out = field_write(fields, &fields->kept[KEPT_DATE], out, &H2O_TOKEN_DATE->buf, &date);
     if (content_length != SIZE_MAX) {
-        out = decimal_write(out, STATIC_CONTENT_LENGTH, content_length);
+        char digits[DIGITS_MAX];
+        const h2o_iovec_t length = decimal_of(content_length, digits);
+        out = field_write(fields, &fields->kept[KEPT_CONTENT_LENGTH], out,
+                          &H2O_TOKEN_CONTENT_LENGTH->buf, &length);
     }
     for (size_t i = 0; i < res->headers.size; i++) {
         h2o_header_t *field = &res->headers.entries[i];

@@ -3,7 +3,7 @@
  * HPACK lets client and server keep the same table of earlier fields, so that an answer can refer
  * to them. libh2o adds every field to that table, even revisions and lengths. Then it searches the
  * whole table for each field of the next answer. That took a third of the time of a GET. Here only
- * fields that seldom change go into the table.
+ * fields that repeat go into the table.
  *
  * libh2o also ignores that a client may keep a smaller table, or none. Such a client could not read
  * its answers.
@@ -30,7 +30,7 @@ enum answer_field {
 /* Their names. A header is known by the address of its name. */
 extern h2o_iovec_t answer_field_names[ANSWER_FIELDS_OWN_N];
 
-#define ANSWER_FIELDS_KEPT_N   8
+#define ANSWER_FIELDS_KEPT_N   10
 #define ANSWER_FIELD_BYTES_MAX 47 /* Longer values do not go into the table */
 
 /* The table of one connection, as its client has it. All zeros at first. */
