@@ -492,7 +492,7 @@ bool state_preload_entry(struct state *state, uint64_t index, const void *entry,
         return false;
     }
     state->decoded_entry = entry;
-    return preload_entry(&state->preload, state->decoded);
+    return preload_entry(&state->preload, &state->names, index, state->decoded);
 }
 
 uint64_t state_preload_progress(const struct state *state)

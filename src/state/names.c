@@ -24,10 +24,12 @@ static unsigned char *lower_put(unsigned char *at, const char *text)
     return at;
 }
 
-static int row_set(struct store *store, const struct naming_item *item, bool exists)
+size_t names_row_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX])
 {
-    unsigned char key[TIERS_KEY_BYTES_MAX] = {STORE_ROW_NAMING, (unsigned char)item->kind};
-    unsigned char *end = lower_put(key + 2, item->node) + 1;
+    key[0] = STORE_ROW_NAMING;
+    key[1] = (unsigned char)item->kind;
+    unsigned char *end = lower_put(key + 2, item->node);
+    *end++ = '\0';
     if (item->kind != NAMING_NODE) {
         end = lower_put(end, item->id);
     }
@@ -35,10 +37,17 @@ static int row_set(struct store *store, const struct naming_item *item, bool exi
         command_id_encode(item->lease, end);
         end += COMMAND_ID_BYTES;
     }
+    return (size_t)(end - key);
+}
+
+static int row_set(struct store *store, const struct naming_item *item, bool exists)
+{
+    unsigned char key[TIERS_KEY_BYTES_MAX];
+    const size_t key_len = names_row_key(item, key);
     size_t n;
     const void *bytes = naming_item_bytes(item, &n);
-    return exists ? store_row_put(store, key, (size_t)(end - key), bytes, n)
-                  : store_row_delete(store, key, (size_t)(end - key));
+    return exists ? store_row_put(store, key, key_len, bytes, n)
+                  : store_row_delete(store, key, key_len);
 }
 
 static int row_load(void *context, const struct tiers_row *row)
@@ -76,9 +85,14 @@ void names_close(struct names *names)
 
 /* The ids of an entry begin far from those of others. A leader may propose the end of a timer twice, so
  * an id must not come again soon. */
+uint64_t names_first_timer(uint64_t index)
+{
+    return NAMING_TIMER_FIRST + (index * UINT64_C(0x9e3779b97f4a7c15) >> 24);
+}
+
 void names_begin(struct names *names, uint64_t index)
 {
-    names->timer = index * UINT64_C(0x9e3779b97f4a7c15) >> 24;
+    names->timer = names_first_timer(index) - NAMING_TIMER_FIRST;
 }
 
 static uint64_t timer_new(void *context)

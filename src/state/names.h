@@ -28,6 +28,11 @@ int names_open(struct names *names, struct store *store, const struct state_hook
                const struct member_table *members);
 void names_close(struct names *names);
 
+/* Writes the key of the item's row. Returns its length. */
+size_t names_row_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX]);
+
+/* The id that the first new timer of this log entry tries. */
+uint64_t names_first_timer(uint64_t index);
 /* Begins the log entry with this index. */
 void names_begin(struct names *names, uint64_t index);
 /* COMMAND_NAMING. If it is refused, `present` of the result is an enum naming_refusal. */

@@ -1,6 +1,7 @@
 /* See preload.h. Errors are ignored: applying meets them again, or only waits for the disk. */
 #include "state/preload.h"
 
+#include "naming/catalog_txn.h"
 #include "state/ranges.h"
 
 #include <string.h>
@@ -97,20 +98,66 @@ static void rows_add(struct preload *preload, enum store_row row, uint64_t first
               is_followed);
 }
 
+static void numbered_add(struct preload *preload, enum store_row row, uint64_t number)
+{
+    unsigned char key[1 + COMMAND_ID_BYTES] = {(unsigned char)row};
+    command_id_encode(number, key + 1);
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, sizeof(key));
+}
+
 static void lease_add(struct preload *preload, uint64_t lease)
 {
-    unsigned char row[1 + COMMAND_ID_BYTES] = {STORE_ROW_LEASE};
-    command_id_encode(lease, row + 1);
-    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, row, sizeof(row));
+    numbered_add(preload, STORE_ROW_LEASE, lease);
+}
+
+/* ---- The naming service ---- */
+
+/* Its row, its node's row, and its timer or session. */
+static void item_add(struct preload *preload, const struct naming_item *item)
+{
+    const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
+    unsigned char key[TIERS_KEY_BYTES_MAX];
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, names_row_key(item, key));
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, names_row_key(&node, key));
+    if (item->lease != 0) {
+        lease_add(preload, item->lease);
+    }
+}
+
+/* What may go with the item: the rows of its node that are of a later kind. */
+static void dependents_add(struct preload *preload, const struct naming_item *item)
+{
+    const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
+    unsigned char from[TIERS_KEY_BYTES_MAX], to[TIERS_KEY_BYTES_MAX];
+    const size_t n = names_row_key(&node, from);
+    memcpy(to, from, n);
+    to[n - 1]++;
+    for (uint64_t kind = item->kind + 1; kind <= NAMING_SESSION_CHECK; kind++) {
+        from[1] = to[1] = (unsigned char)kind;
+        range_add(preload, TIERS_SPACE_SYSTEM, from, n, to, n, COMMAND_RANGE_KEYS_MAX, false);
+    }
+}
+
+static void step_add(struct preload *preload, const struct names *names,
+                     const struct command_op *op)
+{
+    struct naming_item item;
+    if (op->value_len > NAMING_ITEM_BYTES_MAX ||
+        !naming_item_decode(op->value, op->value_len, &item)) {
+        return;
+    }
+    const struct naming_item *stored = naming_find_same(&names->stored, &item);
+    const unsigned char verb = *(const unsigned char *)op->key;
+    item_add(preload, stored != NULL ? stored : &item);
+    if (stored != NULL && (verb == NAMING_REMOVE || verb == NAMING_TRIM)) {
+        dependents_add(preload, stored);
+    }
 }
 
 /* ---- Round 1 ---- */
 
 static void op_add(struct preload *preload, const struct command_op *op)
 {
-    if (op->type == COMMAND_OP_REQUEST || op->type == COMMAND_OP_AUTHOR) {
-        return;
-    }
     if (ranges_has(op)) {
         range_add(preload, TIERS_SPACE_USER, op->key, op->key_len, op->value, op->value_len,
                   COMMAND_RANGE_KEYS_MAX,
@@ -128,8 +175,8 @@ static void op_add(struct preload *preload, const struct command_op *op)
     }
 }
 
-static void lease_op_add(struct preload *preload, const struct command_view *command,
-                         uint64_t lease)
+static void lease_op_add(struct preload *preload, const struct names *names,
+                         const struct command_view *command, uint64_t lease)
 {
     if (command->type == COMMAND_LEASE_SET) {
         lease_add(preload, lease);
@@ -139,12 +186,18 @@ static void lease_op_add(struct preload *preload, const struct command_view *com
     if (command->type == COMMAND_LEASE_END) {
         rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, COMMAND_RANGE_KEYS_MAX, true);
         rows_add(preload, STORE_ROW_ORPHAN, lease, lease, 1, false);
+        const struct naming_item *item = naming_find_lease(&names->stored, lease);
+        if (item != NULL) {
+            item_add(preload, item);
+        }
     }
 }
 
-static void commands_add(struct preload *preload, struct command_entry_view entry)
+static void commands_add(struct preload *preload, const struct names *names, uint64_t index,
+                         struct command_entry_view entry)
 {
     uint64_t ended_ms = 0; /* When a lease last ended */
+    bool has_requests = false;
     for (size_t i = 0; i < entry.count; i++) {
         struct command_view command;
         command_entry_view_next(&entry, &command);
@@ -153,32 +206,47 @@ static void commands_add(struct preload *preload, struct command_entry_view entr
             type == COMMAND_WRITE || type == COMMAND_TXN || type == COMMAND_EXPIRE;
         const bool has_leases =
             type == COMMAND_LEASE_SET || type == COMMAND_LEASE_END || type == COMMAND_LEASE_LEFT;
-        for (size_t k = 0; k < command.n_ops && (has_keys || has_leases); k++) {
+        for (size_t k = 0; k < command.n_ops; k++) {
             struct command_op op;
             command_view_next(&command, &op);
-            if (has_keys) {
+            if (op.type == COMMAND_OP_REQUEST || op.type == COMMAND_OP_AUTHOR) {
+                has_requests |= op.type == COMMAND_OP_REQUEST;
+            } else if (has_keys) {
                 op_add(preload, &op);
-            } else {
-                lease_op_add(preload, &command, command_id_decode(op.key));
+            } else if (has_leases) {
+                lease_op_add(preload, names, &command, command_id_decode(op.key));
+            } else if (type == COMMAND_NAMING) {
+                step_add(preload, names, &op);
             }
+        }
+        if (type == COMMAND_NAMING || type == COMMAND_LEASE_END) {
+            lease_add(preload, names_first_timer(index));
+        } else if (type == COMMAND_GRANT) {
+            static const char from = STORE_ROW_ACCESS, to = STORE_ROW_ACCESS + 1;
+            range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
         }
         preload->n_ops += command.n_ops;
         ended_ms = type == COMMAND_LEASE_END ? command.time_ms : ended_ms;
+    }
+    if (has_requests) { /* The entry adds the newest row, and may remove the oldest */
+        numbered_add(preload, STORE_ROW_REQUESTS, index);
+        numbered_add(preload, STORE_ROW_REQUESTS, 0);
     }
     if (ended_ms != 0) { /* See session_delays_sweep */
         rows_add(preload, STORE_ROW_DELAY, 1, ended_ms, COMMAND_RANGE_KEYS_MAX, false);
     }
 }
 
-bool preload_entry(struct preload *preload, struct command_entry_view entry)
+bool preload_entry(struct preload *preload, const struct names *names, uint64_t index,
+                   struct command_entry_view entry)
 {
     if (!tiers_preload_is_needed(preload->engine)) {
-        commands_add(preload, entry); /* The engine checks a sample */
+        commands_add(preload, names, index, entry); /* The engine checks a sample */
         if (!tiers_preload_is_needed(preload->engine)) {
             return false;
         }
     }
-    commands_add(preload, entry);
+    commands_add(preload, names, index, entry);
     preload->scan_keys_max = COMMAND_RANGE_KEYS_MAX + STORE_ENTRY_WORK;
     /* The limits on ranges are those of one entry. */
     return preload->n_ops < OPS_ENOUGH && !preload->has_ranges;

@@ -6,13 +6,12 @@
  *
  *   1. the keys, ranges and rows that the commands name
  *   2. the keys that the rows of a lease or of a time name; the rows of the keys in a deleted range
- *   3. the rows by which the present versions of the keys are found: see store.h
- *
- * The rows of services, of users and of requests are left out. */
+ *   3. the rows by which the present versions of the keys are found: see store.h */
 #ifndef TIERKV_STATE_PRELOAD_H
 #define TIERKV_STATE_PRELOAD_H
 
 #include "command/codec.h"
+#include "state/names.h"
 #include "state/store.h"
 
 struct preload {
@@ -31,7 +30,8 @@ void preload_close(struct preload *preload);
 
 /* These two begin round 1. Only while preload_run is true. */
 /* True: there is room for another entry. */
-bool preload_entry(struct preload *preload, struct command_entry_view entry);
+bool preload_entry(struct preload *preload, const struct names *names, uint64_t index,
+                   struct command_entry_view entry);
 /* For lease_expiring. */
 void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max);
 

@@ -2,6 +2,7 @@
 #include "unit/state/node_fixture.h"
 
 #include "lib/wait.h"
+#include "naming/catalog_txn.h"
 #include "unit/tiers/evict.h"
 
 #include <sys/resource.h>
@@ -22,12 +23,24 @@ static long faults(void)
     return usage.ru_majflt;
 }
 
+static struct node *node_evict(struct node *node)
+{
+    char path[sizeof(node->warm) + 16];
+    node_close(node);
+    node_open(node, "a");
+    snprintf(path, sizeof(path), "%s/data.mdb", node->warm);
+    if (!evict_possible(path)) {
+        node_close(node);
+        skip();
+    }
+    return node;
+}
+
 /* A node whose keys are on the disk alone. Each has a lease and an end. */
 static struct node *node_evicted(void)
 {
     static char value[1200];
     struct node *node = node_new();
-    char path[sizeof(node->warm) + 16];
     uint64_t noise = 1;
     for (size_t i = 0; i + 1 < sizeof(value); i++) {
         noise = noise * 6364136223846793005u + 1;
@@ -41,14 +54,7 @@ static struct node *node_evicted(void)
         ops[i].expires_ms = ENDS_MS;
     }
     assert_int_equal(apply(node, COMMAND_TXN, ops, KEYS).status, 0);
-    node_close(node);
-    node_open(node, "a");
-    snprintf(path, sizeof(path), "%s/data.mdb", node->warm);
-    if (!evict_possible(path)) {
-        node_close(node);
-        skip();
-    }
-    return node;
+    return node_evict(node);
 }
 
 static void apply_without_waiting(struct node *node, enum command_type type, size_t n_ops)
@@ -71,7 +77,7 @@ static void apply_without_waiting(struct node *node, enum command_type type, siz
         state_apply_entry(node->state, node->index, entry, entry_bytes, &result, 1, &effects), 0);
     assert_in_range(faults() - before, 0, FAULTS_MAX);
     assert_int_equal(result.status, 0);
-    assert_int_equal(effects.n_changes, KEYS);
+    assert_int_equal(effects.n_changes, type == COMMAND_NAMING ? 0 : KEYS);
     free(result.counts);
     free(command);
     free(entry);
@@ -101,6 +107,54 @@ static void the_end_of_a_lease_finds_its_keys_and_rows(void **state)
     apply_without_waiting(node, COMMAND_LEASE_END, 1);
 }
 
+/* Makes ops[i] a step for the node "n", or for one of its services. */
+static void step_set(size_t i, const unsigned char *verb, enum naming_kind kind, uint64_t port)
+{
+    static unsigned char bytes[KEYS][512];
+    char id[16], details[400];
+    snprintf(id, sizeof(id), "%zu", i);
+    snprintf(details, sizeof(details), "{\"a\":\"%0380d\"}", 0);
+    const struct naming_item item = {
+        .kind = kind, .node = "n", .id = id, .name = "web", .details = details, .port = port};
+    naming_item_encode(&item, bytes[i]);
+    ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                 .key = verb,
+                                 .key_len = 1,
+                                 .value = bytes[i],
+                                 .value_len = naming_item_size(&item)};
+}
+
+static void services_set(uint64_t port)
+{
+    static const unsigned char verb = NAMING_SET;
+    for (size_t i = 0; i < KEYS; i++) {
+        step_set(i, &verb, i == 0 ? NAMING_NODE : NAMING_SERVICE, port);
+    }
+}
+
+static struct node *services_evicted(void)
+{
+    struct node *node = node_new();
+    services_set(80);
+    assert_int_equal(apply(node, COMMAND_NAMING, ops, KEYS).status, 0);
+    return node_evict(node);
+}
+
+static void registrations_find_their_rows(void **state)
+{
+    struct node *node = services_evicted();
+    services_set(81);
+    apply_without_waiting(node, COMMAND_NAMING, KEYS);
+}
+
+static void a_node_that_goes_finds_the_rows_of_its_services(void **state)
+{
+    static const unsigned char verb = NAMING_REMOVE;
+    struct node *node = services_evicted();
+    step_set(0, &verb, NAMING_NODE, 0);
+    apply_without_waiting(node, COMMAND_NAMING, 1);
+}
+
 static int expiring_count(void *context, const void *key, size_t key_len, uint64_t mod_revision,
                           uint64_t expires_ms)
 {
@@ -126,6 +180,8 @@ int main(void)
         IN_FOLDER(puts_find_their_keys_and_rows),
         IN_FOLDER(a_range_finds_its_keys_and_rows),
         IN_FOLDER(the_end_of_a_lease_finds_its_keys_and_rows),
+        IN_FOLDER(registrations_find_their_rows),
+        IN_FOLDER(a_node_that_goes_finds_the_rows_of_its_services),
         IN_FOLDER(the_leader_finds_the_keys_that_have_ended),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
