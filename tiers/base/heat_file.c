@@ -15,6 +15,13 @@
 #define PIECE_WORDS 4096
 #define PATH_BYTES  4096
 #define NEW_SUFFIX  ".new"
+/* One hit in memory out of eight is counted. */
+#define UNCOUNTED_HITS 4
+
+static uint64_t hashes_offset(const struct heat *heat)
+{
+    return HEAT_FILE_HEADER_BYTES + ((uint64_t)heat_words(heat) + 1) * 8;
+}
 
 static bool header_fits(int fd, const struct heat *heat, XXH3_state_t *hash)
 {
@@ -66,6 +73,18 @@ static bool heat_file_intact(int fd, struct heat *heat)
     return ok;
 }
 
+static void hashes_read(int fd, struct heat *heat)
+{
+    unsigned char bytes[PIECE_WORDS * 8];
+    ssize_t n;
+    for (uint64_t at = hashes_offset(heat); (n = file_read(fd, bytes, sizeof(bytes), at)) >= 8;
+         at += (uint64_t)n) {
+        for (size_t i = 0; i < (size_t)n / 8 * UNCOUNTED_HITS; i++) {
+            tracker_touch(heat_tracker(heat), little_endian_get(bytes + i / UNCOUNTED_HITS * 8, 8));
+        }
+    }
+}
+
 bool heat_file_load(const char *directory, struct heat *heat)
 {
     char path[PATH_BYTES];
@@ -77,6 +96,9 @@ bool heat_file_load(const char *directory, struct heat *heat)
         return false;
     }
     bool taken = heat_file_intact(fd, heat) && words_read(fd, heat, NULL, true);
+    if (taken) {
+        hashes_read(fd, heat);
+    }
     close(fd);
     return taken;
 }
@@ -121,21 +143,39 @@ static bool heat_file_write(int fd, const struct heat *heat)
     return ok;
 }
 
-bool heat_file_save(const char *directory, const struct heat *heat)
+/* Returns where they end, or 0. */
+static uint64_t hashes_write(int fd, uint64_t at, heat_file_hashes next, void *context)
+{
+    unsigned char bytes[PIECE_WORDS * 8];
+    uint64_t hashes[PIECE_WORDS];
+    for (size_t n; (n = next(context, hashes, PIECE_WORDS)) > 0; at += n * 8) {
+        for (size_t i = 0; i < n; i++) {
+            little_endian_put(bytes + i * 8, hashes[i], 8);
+        }
+        if (file_write(fd, bytes, n * 8, at) != 0) {
+            return 0;
+        }
+    }
+    return at;
+}
+
+uint64_t heat_file_save(const char *directory, const struct heat *heat, heat_file_hashes next,
+                        void *context)
 {
     char path[PATH_BYTES], new_path[PATH_BYTES + sizeof(NEW_SUFFIX)];
     if (snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, directory) >= (int)sizeof(path)) {
-        return false;
+        return 0;
     }
     snprintf(new_path, sizeof(new_path), "%s" NEW_SUFFIX, path);
     int fd = file_open(AT_FDCWD, new_path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (fd < 0) {
-        return false;
+        return 0;
     }
-    bool saved = heat_file_write(fd, heat);
-    saved = close(fd) == 0 && saved && file_rename(new_path, path) == 0;
-    if (!saved) {
+    uint64_t bytes =
+        heat_file_write(fd, heat) ? hashes_write(fd, hashes_offset(heat), next, context) : 0;
+    if (close(fd) != 0 || bytes == 0 || file_rename(new_path, path) != 0) {
         (void)file_unlink(AT_FDCWD, new_path);
+        return 0;
     }
-    return saved;
+    return bytes;
 }

@@ -61,7 +61,7 @@ struct fetcher {
     uint64_t disk_reads_seen;
     _Atomic uint64_t fetched;
 
-    uint64_t heat_saved_ms;
+    uint64_t heat_saved_ms, heat_saved_bytes;
     uint64_t accesses_saved;
 
     pthread_t thread;
@@ -263,6 +263,35 @@ static uint64_t fetch_step(struct fetcher *fetcher)
 
 /* ---- The heat ---- */
 
+struct in_memory {
+    struct hot *hot;
+    struct hot_walk walk;
+    bool has_ended;
+    uint64_t *hashes;
+    size_t n, n_max;
+};
+
+static void in_memory_add(void *context, uint64_t hash, const struct tiers_record *record,
+                          bool was_read)
+{
+    struct in_memory *found = context;
+    if (was_read && !record->tombstone && found->n < found->n_max) {
+        found->hashes[found->n++] = hash;
+    }
+}
+
+/* See heat_file_hashes. Half of the room stays for the last bucket. */
+static size_t in_memory_next(void *context, uint64_t *ret_hashes, size_t n_max)
+{
+    struct in_memory *found = context;
+    found->hashes = ret_hashes;
+    found->n_max = n_max;
+    for (found->n = 0; !found->has_ended && found->n < n_max / 2;) {
+        found->has_ended = !hot_walk_next(found->hot, &found->walk, in_memory_add, found);
+    }
+    return found->n;
+}
+
 /* Saves it if reads, writes or hints have changed it. */
 static void heat_keep(struct fetcher *fetcher)
 {
@@ -272,9 +301,12 @@ static void heat_keep(struct fetcher *fetcher)
     const uint64_t accesses = stats.hits_hot + stats.hits_warm + stats.hits_cold +
                               stats.flushed_keys + atomic_load(&tiers->hints->received);
     if (accesses != fetcher->accesses_saved && engine_heat_is_worth_copying(tiers) &&
-        disk_has_room(fetcher, heat_bytes(tiers->heat)) &&
-        heat_file_save(fetcher->warm_dir, tiers->heat)) {
-        fetcher->accesses_saved = accesses;
+        disk_has_room(fetcher, heat_bytes(tiers->heat))) {
+        struct in_memory found = {.hot = tiers->hot};
+        fetcher->heat_saved_bytes =
+            heat_file_save(fetcher->warm_dir, tiers->heat, in_memory_next, &found);
+        fetcher->accesses_saved =
+            fetcher->heat_saved_bytes > 0 ? accesses : fetcher->accesses_saved;
     }
     fetcher->heat_saved_ms = engine_now_ms(tiers);
 }
@@ -300,7 +332,8 @@ uint64_t fetcher_step(struct fetcher *fetcher)
     const uint64_t now_ms = engine_now_ms(tiers);
     const uint64_t unsaved_ms = now_ms - fetcher->heat_saved_ms;
     if (unsaved_ms >= HEAT_SAVE_MS_MIN &&
-        unsaved_ms >= heat_bytes(tiers->heat) / HEAT_BYTES_PER_MS) {
+        unsaved_ms >= heat_bytes(tiers->heat) / HEAT_BYTES_PER_MS &&
+        unsaved_ms >= fetcher->heat_saved_bytes / HEAT_BYTES_PER_MS) {
         heat_keep(fetcher);
     }
     if (now_ms - fetcher->reader_used_ms >= READER_KEPT_MS) {

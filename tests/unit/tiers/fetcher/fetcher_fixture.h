@@ -78,6 +78,14 @@ static inline unsigned store_heat(struct fixture *f, size_t number)
     return heat_estimate(f->tiers->heat, record_key_hash(TIERS_SPACE_USER, key, key_len));
 }
 
+static inline struct key_use store_use(struct fixture *f, size_t number)
+{
+    char key[32];
+    const size_t key_len = model_key_text(number, key);
+    return tracker_get(heat_tracker(f->tiers->heat),
+                       record_key_hash(TIERS_SPACE_USER, key, key_len));
+}
+
 /* Reads the keys [from, to). Returns how many the cold tier has answered. */
 static inline size_t store_read(struct fixture *f, size_t from, size_t to)
 {

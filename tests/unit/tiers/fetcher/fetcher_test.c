@@ -75,6 +75,21 @@ static void heat_outlives_a_stop_and_a_start_leaves_its_file(void **state)
     assert_int_equal(heat_on_disk(f, 3), 9);
 }
 
+/* Memory protects them before the restart, although few of their reads are counted. */
+static void keys_that_were_read_in_memory_outrank_overwritten_ones_after_a_start(void **state)
+{
+    struct fixture *f = *state;
+    fixture_reopen(f, false);
+    for (unsigned i = 0; i < 3; i++) {
+        (void)store_read(f, 0, 5);
+    }
+    fixture_reopen(f, false);
+    model_put_range(f->tiers, f->model, 5, 10, VALUE_BYTES);
+    for (size_t i = 0; i < 5; i++) {
+        assert_true(store_use(f, i).count > store_use(f, 5 + i).count);
+    }
+}
+
 static void heat_is_saved_while_it_changes_and_only_then(void **state)
 {
     struct fixture *f = *state;
@@ -115,9 +130,9 @@ static void a_damaged_or_short_file_is_ignored(void **state)
     snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, f->warm_dir);
     for (unsigned damage = 0; damage < 4; damage++) {
         heat_raise(f, 3, 9);
+        const off_t size = HEAT_FILE_HEADER_BYTES + ((off_t)heat_words(f->tiers->heat) + 1) * 8;
         fixture_close(f);
         const int fd = open(path, O_RDWR);
-        const off_t size = lseek(fd, 0, SEEK_END);
         const off_t places[] = {0, 9, size / 2};
         assert_true(fd >= 0);
         assert_true(damage < 3 ? pwrite(fd, "\xff", 1, places[damage]) == 1
@@ -133,6 +148,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         TEST(heat_outlives_a_stop_and_a_start_leaves_its_file),
+        TEST(keys_that_were_read_in_memory_outrank_overwritten_ones_after_a_start),
         TEST(heat_is_saved_while_it_changes_and_only_then),
         TEST(a_save_that_breaks_off_at_any_step_leaves_the_old_heat),
         TEST(a_damaged_or_short_file_is_ignored),
