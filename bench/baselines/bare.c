@@ -14,6 +14,7 @@
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,7 @@
 
 #define BODY_BYTES  256
 #define LOOPS_MAX   64
+#define FIELDS_MAX  16
 #define ACCEPTS_MAX 16 /* Connections accepted per wake-up, so that open ones get their turn */
 
 struct loop {
@@ -32,6 +34,10 @@ struct loop {
 
 static char body[BODY_BYTES];
 static h2o_globalconf_t config;
+static struct {
+    h2o_iovec_t name, value;
+} fields[FIELDS_MAX];
+static size_t n_fields;
 
 static int send_answer(h2o_handler_t *handler, h2o_req_t *request)
 {
@@ -47,6 +53,11 @@ static int send_answer(h2o_handler_t *handler, h2o_req_t *request)
     request->res.content_length = sizeof(body);
     h2o_add_header(&request->pool, &request->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/octet-stream"));
+    for (size_t i = 0; i < n_fields; i++) {
+        h2o_add_header_by_str(&request->pool, &request->res.headers, fields[i].name.base,
+                              fields[i].name.len, 1, NULL, fields[i].value.base,
+                              fields[i].value.len);
+    }
     h2o_start_response(request, &generator);
     h2o_send(request, &piece, 1, H2O_SEND_STATE_FINAL);
     return 0;
@@ -124,10 +135,24 @@ static long parse_number(const char *text, long least, long most)
     return *text == '\0' || *end != '\0' || value < least || value > most ? -1 : value;
 }
 
+/* Takes "name: value". False: it has another form, or there are too many. */
+static bool field_add(const char *text)
+{
+    const char *colon = strstr(text, ": ");
+
+    if (colon == NULL || n_fields == FIELDS_MAX) {
+        return false;
+    }
+    fields[n_fields].name = h2o_iovec_init(text, (size_t)(colon - text));
+    fields[n_fields++].value = h2o_iovec_init(colon + 2, strlen(colon + 2));
+    return true;
+}
+
 int main(int argc, char **argv)
 {
     static const struct option options[] = {{"port", required_argument, NULL, 'p'},
                                             {"threads", required_argument, NULL, 't'},
+                                            {"field", required_argument, NULL, 'f'},
                                             {"help", no_argument, NULL, 'h'},
                                             {NULL, 0, NULL, 0}};
     static struct loop loops[LOOPS_MAX];
@@ -138,10 +163,12 @@ int main(int argc, char **argv)
             port = parse_number(optarg, 1, 65535);
         } else if (option == 't') {
             n_loops = parse_number(optarg, 1, LOOPS_MAX);
+        } else if (option == 'f' && !field_add(optarg)) {
+            option = '?';
         }
         if (option == 'h' || option == '?' || port < 0 || n_loops < 0) {
             fprintf(option == 'h' ? stdout : stderr,
-                    "usage: bare [--port PORT] [--threads N]\n"
+                    "usage: bare [--port PORT] [--threads N] [--field 'name: value']...\n"
                     "Answers every GET on 127.0.0.1 with %d constant bytes.\n",
                     BODY_BYTES);
             return option == 'h' ? 0 : 2;
