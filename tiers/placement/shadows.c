@@ -14,6 +14,9 @@
 #define KEYS_MAX   16384
 #define SLOTS      (2 * KEYS_MAX)
 #define DROP_SHARE 16
+/* A drop reads the whole table, and a small shadow drops often. So its table is small, too. */
+#define KEYS_PER_VALUE 32
+#define KEYS_MIN       256
 
 /* The scores halve after this many reads for each value of a shadow, but not before READS_MIN. */
 #define READS_PER_VALUE 4
@@ -197,8 +200,10 @@ static void value_add(struct shadows *shadows, unsigned rule, struct key *key)
 /* Adds a key that is not in the table. It is one of a shadow's unused values by chance. */
 static struct key *key_add(struct shadows *shadows, uint64_t hash)
 {
-    if (shadows->n == KEYS_MAX) {
-        keys_forget(shadows, KEYS_MAX / 8);
+    size_t most = shadows->values * KEYS_PER_VALUE;
+    most = most < KEYS_MIN ? KEYS_MIN : most > KEYS_MAX ? KEYS_MAX : most;
+    if (shadows->n >= most) {
+        keys_forget(shadows, shadows->n - most + most / 8);
     }
     double place = (double)(hash >> 16 & 0xFFFF) / 0x10000 * (shadows->keys - (double)shadows->n);
     struct key *key = &shadows->table[shadows->n++];
