@@ -28,9 +28,6 @@
 /* Thin demotion takes this part. A smaller one keeps the pages fuller, but writes them more often. */
 #define CUT_SHARE_THIN (1.0 / 32)
 
-/* The histogram halves when it has seen this part of the budget. */
-#define HISTOGRAM_SHARE 8
-
 /* Writes in random order leave pages about 69 % full, writes in key order almost 100 %. */
 #define LEAF_PERCENT_MIN 60
 
@@ -67,7 +64,7 @@ static uint64_t histogram_total(const struct controller_histogram *histogram)
 
 void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes)
 {
-    if (histogram_total(histogram) < budget_bytes / HISTOGRAM_SHARE) {
+    if (histogram_total(histogram) < budget_bytes) {
         return;
     }
     for (unsigned heat = 0; heat <= HEAT_MAX; heat++) {
@@ -103,7 +100,9 @@ void controller_decide(const struct controller_input *input,
     bool thin = input->thin && input->rounds_in_vain == 0;
     double share = excess > 0 ? (double)excess / (double)input->warm_used_bytes : 0, spared = 0;
     share = thin ? CUT_SHARE_THIN : share > CUT_SHARE_MIN ? share : CUT_SHARE_MIN;
-    unsigned heat = excess > 0 ? heat_cut(&input->histogram, share, &spared) : 0;
+    const bool knows_ranks =
+        !input->first_round || histogram_total(&input->histogram) >= input->warm_budget_bytes / 2;
+    unsigned heat = excess > 0 && knows_ranks ? heat_cut(&input->histogram, share, &spared) : 0;
     heat += input->rounds_in_vain * HEAT_STEP;
     if (heat > HEAT_MAX) {
         heat = HEAT_MAX;

@@ -54,6 +54,7 @@ struct controller_input {
     uint64_t warm_budget_bytes;
     uint64_t warm_free_bytes; /* The file can still grow by this */
     struct controller_histogram histogram;
+    bool first_round;              /* Since the start: the histogram may have only the first keys */
     unsigned rounds_in_vain;       /* Rounds of the hand that did not reach the budget */
     bool sparse;                   /* Leaf pages would be fuller after packing */
     bool thin;                     /* A moderate flow of promotions has filled the warm tier */

@@ -67,7 +67,8 @@ static void demotion_begin(struct mover *mover, const struct warm_usage *usage)
     uint64_t promoted = totals.promoted_warm_keys - demotion->promoted_seen;
     uint64_t added = usage->keys > demotion->keys_seen ? usage->keys - demotion->keys_seen : 0;
     demotion->active = true;
-    demotion->joined_round = mover->hand.key_len > 0;
+    /* The first round after a start learns the ranks. */
+    demotion->joined_round = mover->hand.key_len > 0 || demotion->rounds == 0;
     /* If the leaves are a small part of the file, the values have pages of their own. */
     demotion->thin = promoted > added && promoted * THIN_READS_MIN < reads - demotion->reads_seen &&
                      usage->user_leaf_bytes > usage->used_bytes / 2;

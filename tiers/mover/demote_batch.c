@@ -151,6 +151,7 @@ static void hand_decide(const struct demote_batch *batch)
         .warm_budget_bytes = budget,
         .warm_free_bytes = usage.map_bytes - usage.used_bytes,
         .histogram = mover->hand.histogram,
+        .first_round = mover->demotion.rounds == 0,
         .rounds_in_vain = mover->demotion.rounds_in_vain,
         .sparse = mover->demotion.sparse,
         .thin = mover->demotion.thin && !mover_demote_urgent(mover, 0),

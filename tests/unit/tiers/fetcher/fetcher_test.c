@@ -90,6 +90,27 @@ static void keys_that_were_read_in_memory_outrank_overwritten_ones_after_a_start
     }
 }
 
+/* Demotion meets the folder first, and memory has nothing. */
+static void a_folder_that_was_read_stays_warm_when_other_keys_are_overwritten(void **state)
+{
+    const size_t folder = KEYS / 8;
+    struct fixture *f = *state;
+    model_put_range(f->tiers, f->model, 0, folder, VALUE_BYTES);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    fixture_reopen(f, false);
+    (void)store_read(f, 0, folder);
+    for (size_t i = folder; i < KEYS; i += folder) {
+        model_put_range(f->tiers, f->model, i, i + folder, VALUE_BYTES);
+        model_put_range(f->tiers, f->model, i, i + folder, VALUE_BYTES);
+        assert_int_equal(tiers_flush(f->tiers), 0);
+        fixture_reopen(f, false);
+        fixture_settle(f);
+    }
+    assert_true(store_cold_keys(f, folder, KEYS) > folder);
+    /* The tracker takes a few keys for others. */
+    assert_in_range(store_cold_keys(f, 0, folder), 0, folder / 50);
+}
+
 static void heat_is_saved_while_it_changes_and_only_then(void **state)
 {
     struct fixture *f = *state;
@@ -149,6 +170,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         TEST(heat_outlives_a_stop_and_a_start_leaves_its_file),
         TEST(keys_that_were_read_in_memory_outrank_overwritten_ones_after_a_start),
+        TEST(a_folder_that_was_read_stays_warm_when_other_keys_are_overwritten),
         TEST(heat_is_saved_while_it_changes_and_only_then),
         TEST(a_save_that_breaks_off_at_any_step_leaves_the_old_heat),
         TEST(a_damaged_or_short_file_is_ignored),
