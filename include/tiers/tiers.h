@@ -392,6 +392,9 @@ void tiers_flush_soon(struct tiers *tiers);
  * its own before. tiers_flush waits for the limit. tiers_close flushes nothing if that would exceed
  * it: the log then brings those groups again. Any thread. */
 void tiers_flush_limit(struct tiers *tiers, uint64_t index);
+/* Nobody may raise the limit any more. So from now on tiers_flush does not wait for it, but returns
+ * TIERS_STOPPED. Any thread. */
+void tiers_flush_limit_abandon(struct tiers *tiers);
 
 /* -------------------------------------------------------------------------------------- reading */
 

@@ -49,6 +49,7 @@ void history_feed_stop(struct replica *replica)
 {
     if (replica->history_feed.history != NULL) {
         history_stop(replica->history_feed.history);
+        tiers_flush_limit_abandon(replica->tiers); /* A backup or a transfer may wait for a flush */
     }
 }
 

@@ -57,10 +57,11 @@ int mover_flush(struct mover *mover)
     requests->flush_goal =
         applied.index > requests->flush_goal ? applied.index : requests->flush_goal;
     pthread_cond_broadcast(&requests->cond);
-    while (requests->flush_done < ticket) {
+    while (requests->flush_done < ticket &&
+           !(requests->flush_held_back && requests->limit_abandoned)) {
         pthread_cond_wait(&requests->cond, &mover->mutex);
     }
-    int status = requests->flush_status;
+    int status = requests->flush_done < ticket ? TIERS_STOPPED : requests->flush_status;
     pthread_mutex_unlock(&mover->mutex);
     return status;
 }
@@ -80,6 +81,15 @@ void tiers_flush_limit(struct tiers *tiers, uint64_t index)
     pthread_mutex_lock(&mover->mutex);
     mover->requests.flush_held_back = false;
     thread_rouse(&mover->requests);
+    pthread_mutex_unlock(&mover->mutex);
+}
+
+void tiers_flush_limit_abandon(struct tiers *tiers)
+{
+    struct mover *mover = tiers->mover;
+    pthread_mutex_lock(&mover->mutex);
+    mover->requests.limit_abandoned = true;
+    pthread_cond_broadcast(&mover->requests.cond);
     pthread_mutex_unlock(&mover->mutex);
 }
 
@@ -174,6 +184,9 @@ bool mover_flush_held_back(struct mover *mover)
     /* Asks under the mutex, so that a limit that rises meanwhile is not missed. */
     bool is_short = durable.index < mover->requests.flush_goal;
     mover->requests.flush_held_back = is_short && dirty_held_back(mover->tiers->dirty);
+    if (mover->requests.limit_abandoned) {
+        pthread_cond_broadcast(&mover->requests.cond);
+    }
     pthread_mutex_unlock(&mover->mutex);
     return is_short;
 }

@@ -19,7 +19,8 @@ struct mover_requests {
     bool flush_soon;       /* Until a flush has succeeded */
     uint64_t flush_wanted; /* mover_flush tickets: last one taken, last one answered */
     uint64_t flush_done;
-    uint64_t flush_goal;  /* Log index that must be durable for the last ticket */
+    uint64_t flush_goal; /* Log index that must be durable for the last ticket */
+    bool limit_abandoned;
     bool flush_held_back; /* The callers wait for a higher tiers_flush_limit */
     int flush_status;
     uint64_t damaged; /* Damaged reads since the last event, and the place of the first */

@@ -106,6 +106,31 @@ static void a_flush_waits_until_the_limit_lets_it_go_on(void **state)
     assert_int_equal(f->durable_index, model->index);
 }
 
+static void *abandoned_flush_run(void *tiers)
+{
+    return tiers_flush(tiers) == TIERS_STOPPED ? NULL : tiers;
+}
+
+/* As a backup while its node stops. */
+static void a_flush_does_not_wait_for_a_limit_that_is_abandoned(void **state)
+{
+    struct fixture *f = *state;
+    struct model *model = fixture_model(f, 1);
+    pthread_t thread;
+    void *failure;
+    f->options.now_ms = NULL;
+    fixture_open(f, true);
+    tiers_flush_limit(f->tiers, model->index + 1);
+    model_put_group(f->tiers, model, 0, 10);
+    assert_int_equal(pthread_create(&thread, NULL, abandoned_flush_run, f->tiers), 0);
+    tiers_flush_limit_abandon(f->tiers);
+    assert_int_equal(tiers_flush(f->tiers), TIERS_STOPPED);
+    assert_int_equal(pthread_join(thread, &failure), 0);
+    assert_null(failure);
+    tiers_flush_limit(f->tiers, UINT64_MAX);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+}
+
 static atomic_bool wavers;
 
 static void *limit_waver(void *tiers)
@@ -154,6 +179,7 @@ int main(void)
         TEST(closing_leaves_the_rest_to_the_log),
         TEST(too_many_bytes_that_may_not_be_flushed_stop_the_applier),
         TEST(a_flush_waits_until_the_limit_lets_it_go_on),
+        TEST(a_flush_does_not_wait_for_a_limit_that_is_abandoned),
         TEST(a_flush_returns_only_when_all_is_durable_however_the_limit_moves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
