@@ -66,7 +66,7 @@ static void on_ready(void *context)
 {
     const struct sim_node *node = context;
 
-    if (node->replica != NULL) {
+    if (node->replica != NULL && !node->stops) {
         replica_on_tiers_ready(node->replica);
     }
 }
@@ -433,7 +433,9 @@ static void node_close(struct sim_node *node)
 {
     fetch_broke_off(node);
     sim_calls_lose(node->world->calls, node);
+    node->stops = true;
     replica_stop(node->replica);
+    node->stops = false;
     sim_watches_close(node->world->watches, node);
     node->replica = NULL;
     node->io = NULL;

@@ -48,6 +48,7 @@ struct sim_node {
     bool woken;                  /* An item waits in its inbox */
 
     bool running;
+    bool stops;    /* The engine's callbacks do not reach the replica any more */
     bool crashing; /* Its output is ignored from now on */
     bool failed;   /* It has stopped by itself */
     bool fetches;  /* It is receiving a state */
