@@ -83,7 +83,8 @@ static void nodes_stop(size_t nodes)
     cluster_stop(cluster);
 }
 
-/* The status from whoever leads. */
+/* The status from whoever leads. Node 0 may have fallen behind, and does not listen while it starts on the leader's
+ * state. */
 static long ask(const char *method, size_t key, const char *value)
 {
     char path[64];
@@ -96,7 +97,7 @@ static long ask(const char *method, size_t key, const char *value)
     long status;
 
     snprintf(path, sizeof(path), "/key/%zu", key);
-    WAIT_UNTIL((status = http_status(request)) != 503);
+    WAIT_UNTIL((status = http_status(request)) != 503 && status != 0);
     return status;
 }
 

@@ -74,8 +74,9 @@ static void a_loop_defeats_lru_but_not_belady(void **state)
     assert_true(fabs(figure(results, "belady", "warm_share") - held / LOOP_KEYS) < 0.01);
     assert_true(figure(results, "recency", "cold_share") > cold + 0.1);
     assert_int_equal(figure(results, "default", "reads"), LOOPS / 2 * LOOP_KEYS);
+    /* Shares are rounded to nine digits. So each of the three may be off by half of the last one. */
     assert_true(fabs(cold + figure(results, "default", "warm_share") +
-                     figure(results, "default", "hot_share") - 1) < 1e-9);
+                     figure(results, "default", "hot_share") - 1) < 3 * 0.5e-9);
     assert_true(cold > 0.2);
     assert_true(figure(results, "default", "seeks") > cold * LOOPS / 4 * LOOP_KEYS);
     json_decref(results);
