@@ -120,6 +120,7 @@ static int send_and_note_entries(void *context, const struct raft_message *messa
 static void many_entries_are_in_flight_at_once(void **state)
 {
     struct sim *sim = sim_open(state, 3, 3);
+    sim->network.delay_ms_max = 1; /* Messages that overtake each other make the core hesitate */
     struct sim_node *leader = sim_wait_for_leader(sim);
     struct sim_node *follower = sim_other_than(sim, leader);
     raft_index first = 0;
@@ -127,14 +128,17 @@ static void many_entries_are_in_flight_at_once(void **state)
     watched = follower->id;
     sent_upto = 0;
     leader->send = send_and_note_entries;
-    /* More than once: messages that overtook each other make the core hesitate. */
-    for (int round = 0; round < 10 && sent_upto < first + 200; round++) {
-        sim->network.cut[follower->id - 1][leader->id - 1] = false;
-        sim_write_everywhere(sim, leader);
-        sim->network.cut[follower->id - 1][leader->id - 1] = true; /* No answer comes back */
-        assert_int_equal(sim_write(leader, 8, &first), 0);
-        sim_write_many(leader, 300, 8, 0);
+    /* The core sends one message at a time until the follower has confirmed an entry. */
+    assert_int_equal(sim_write(leader, 8, &first), 0);
+    for (raft_index match = 0, turns = 0; match < first; turns++) {
+        assert_true(turns < SIM_ELECTION_MS);
+        sim_turn(sim);
+        assert_int_equal(raft_match_index(&leader->driver.raft, watched, &match), 0);
     }
+    sim->network.cut[follower->id - 1][leader->id - 1] = true; /* No answer comes back */
+    assert_int_equal(sim_write(leader, 8, &first), 0);
+    sim_write_many(leader, 300, 8, 0);
+    sim_run(sim, 5); /* The slower follower gets them together, a little later */
     assert_true(sent_upto >= first + 200);
 }
 
