@@ -69,11 +69,17 @@ const char *tierkv_version(void);
  */
 enum tierkv_level { TIERKV_LEVEL_DEFAULT, TIERKV_LEVEL_CONSISTENT, TIERKV_LEVEL_STALE };
 
+/* The longest key of a client with `long_keys`. */
+#define TIERKV_LONG_KEY_BYTES_MAX 2048
+
 struct tierkv_client;
 
 struct tierkv_client_options {
     const char *endpoints; /* "[https://]host:port[,…]"; the default port is 8091 */
     uint32_t timeout_ms;   /* Limit for one call with all its redirects and retries; 0 means 5000 */
+    /* 1: keys have up to TIERKV_LONG_KEY_BYTES_MAX bytes. 0: up to 511. A longer key is then
+     * TIERKV_INVALID, and lists and watches omit it from their rows and prefixes. */
+    int long_keys;
 };
 
 /* Creates a client, but opens no connection yet. The caller closes it. Returns TIERKV_INVALID if an
@@ -124,7 +130,7 @@ long tierkv_client_status(const struct tierkv_client *client);
 
 /* Reads and writes.
  *
- * A key has 1 to 511 bytes. `ret_revision` and `ret_mod_revision` may be NULL.
+ * A key has 1 to 511 bytes, or more with `long_keys`. `ret_revision` and `ret_mod_revision` may be NULL.
  *
  * The client repeats a write if the server did not carry it out, or if the connection broke.
  * So a write may happen twice. That changes nothing, unless another client wrote the same key in

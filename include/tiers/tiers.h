@@ -37,8 +37,11 @@
 extern "C" {
 #endif
 
-#define TIERS_KEY_BYTES_MAX   511
-#define TIERS_VALUE_BYTES_MAX (16u << 20)
+/* An engine takes and returns keys of up to TIERS_KEY_BYTES_MAX bytes. With tiers_options.long_keys
+ * the limit is TIERS_LONG_KEY_BYTES_MAX, for keys, prefixes and the bounds of ranges. */
+#define TIERS_KEY_BYTES_MAX      511
+#define TIERS_LONG_KEY_BYTES_MAX 2048
+#define TIERS_VALUE_BYTES_MAX    (16u << 20)
 
 #define TIERS_ERRORS(X)                                                                            \
     X(TIERS_NOT_FOUND, -1, "no such key")                                                          \
@@ -165,7 +168,7 @@ void tiers_record_release(const struct tiers_record *record);
 
 /* Makes a record of a user key that is in no engine, for example of an earlier version. `claims` may
  * be NULL. The caller releases the record. Returns NULL if memory is short, or if a size is out of its
- * range. Any thread. */
+ * range. The key may be a long one. Any thread. */
 const struct tiers_record *tiers_record_make(const void *key, size_t key_len, const void *value,
                                              size_t value_len, const struct tiers_meta *meta,
                                              const struct tiers_claims *claims);
@@ -255,14 +258,19 @@ struct tiers_options {
     bool compression_deferred;
 
     /* Prefixes of user keys whose values never go to the cold tier, even if the warm tier then exceeds
-     * warm_bytes. Such values that are cold return in the background. Each prefix has 1 to
-     * TIERS_KEY_BYTES_MAX bytes. They may be freed after tiers_open. */
+     * warm_bytes. Such values that are cold return in the background. A prefix is as long as a
+     * key may be. They may be freed after tiers_open. */
     const struct tiers_key *keep_warm;
     size_t n_keep_warm;
 
     /* The rule that decides which values stay in the warm tier, by a name of tiers_placement_rule_at.
      * NULL: the engine uses the rule with the fewest predicted cold reads. */
     const char *placement;
+
+    /* Allows keys of up to TIERS_LONG_KEY_BYTES_MAX bytes. Once the state has had a key above
+     * TIERS_KEY_BYTES_MAX, releases 0.1 and 0.2 refuse it and its checkpoints. Without this option,
+     * tiers_open refuses a state that has such a key, with TIERS_VERSION. */
+    bool long_keys;
 };
 
 struct tiers;
