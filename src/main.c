@@ -436,6 +436,8 @@ static int http_open(struct node *node)
         .allowed_hosts = config->http_allowed_hosts,
         .address = node->addresses.http_told,
         .etcd_address = node->addresses.etcd_told,
+        .etcd_version = config->etcd_version,
+        .dns_listen = config->dns_listen,
         .api = serves ? &api_routes : &api_probes,
         .grpc_api = &etcd_rpc,
         .tls = node->protection.tls,

@@ -77,6 +77,17 @@ static int etcd_check(struct config_objection *objection, const struct config *c
                            CONFIG_SETTING_etcd_address, config->etcd_address);
 }
 
+/* Clients parse it, and choose their requests by it. */
+static int etcd_version_check(struct config_objection *objection, const struct config *config)
+{
+    int length = 0;
+    return sscanf(config->etcd_version, "3.%*[0-9].%*[0-9]%n", &length) == 0 &&
+                   config->etcd_version[length] == '\0'
+               ? 0
+               : refuse(objection, CONFIG_SETTING_etcd_version,
+                        "\"%s\" must be 3.MINOR.PATCH, such as 3.5.26", config->etcd_version);
+}
+
 /* It may be every address of this machine: nobody is told where it is. */
 /* Of a listener that may be left out. */
 static int listen_check(struct config_objection *objection, enum config_setting setting,
@@ -250,7 +261,7 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                         CONFIG_SETTING_http_address, config->http_address) != 0 ||
         addresses_check(objection, CONFIG_SETTING_raft_listen, config->raft_listen,
                         CONFIG_SETTING_raft_address, config->raft_address) != 0 ||
-        etcd_check(objection, config) != 0 ||
+        etcd_check(objection, config) != 0 || etcd_version_check(objection, config) != 0 ||
         listen_check(objection, CONFIG_SETTING_consul_listen, config->consul_listen) != 0 ||
         listen_check(objection, CONFIG_SETTING_dns_listen, config->dns_listen) != 0) {
         return -1;

@@ -58,6 +58,9 @@
       "HOST:PORT that this node tells clients of etcd; if empty, etcd-listen.",                    \
       "Set it if clients reach etcd-listen by another address. In place of 0.0.0.0 they are told " \
       "the host of http-address.")                                                                 \
+    X(text, etcd_version, "3.5.26", 5, 15, NETWORK, MORE,                                          \
+      "Version of etcd that this node reports to clients. It changes no behaviour.",               \
+      "Raise it if kubeadm or another client asks for a later one.")                               \
     X(text, dns_listen, "", 0, 255, NETWORK, MORE,                                                 \
       "HOST:PORT where this node answers DNS queries for services; if empty, it answers none.",    \
       "Set it, for example to 127.0.0.1:8600, if programs find services by names such as "         \
@@ -209,7 +212,7 @@
     X(flag, direct_io, "true", 0, 0, DISKS, MORE,                                                  \
       "Bypasses the page cache for the cold tier where the file system allows it.",                \
       "Turn it off if the machine has memory to spare for the page cache.")                        \
-    X(bytes, max_value_bytes, "1MiB", 1, 16777216, LIMITS, MAIN, "Largest size of a value.",       \
+    X(bytes, max_value_bytes, "1536KiB", 1, 16777216, LIMITS, MAIN, "Largest size of a value.",    \
       "Raise it for larger values. A larger value is refused with 413.")                           \
     X(bytes, max_body_bytes, "4MiB", 64, 67108864, LIMITS, MORE,                                   \
       "Largest size of the body of POST /key.",                                                    \

@@ -48,6 +48,8 @@ struct http_server_options {
     const char *allowed_hosts;       /* For browsers, in the same form; borrowed */
     const char *address;             /* The host:port that clients are told; borrowed, or NULL */
     const char *etcd_address;        /* The same for etcd_listen */
+    const char *etcd_version;        /* For etcd's clients: 3.MINOR.PATCH; borrowed */
+    const char *dns_listen;          /* For Consul's clients; borrowed. NULL or empty: no DNS */
     const struct http_api *api;      /* Answers the requests: api/routes.h */
     const struct grpc_api *grpc_api; /* Answers calls of gRPC; NULL: there are no methods */
     struct tls *tls;                 /* Borrowed; NULL: no port has TLS */

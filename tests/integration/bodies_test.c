@@ -63,9 +63,9 @@ static void the_largest_transaction_of_etcd_is_taken(void **state)
 
 static void routes_without_an_identity_take_small_bodies(void **state)
 {
-    static const char *const methods[] = {"/etcdserverpb.Auth/Authenticate",
-                                          "/etcdserverpb.Cluster/MemberList",
-                                          "/grpc.health.v1.Health/Check"};
+    static const char *const methods[] = {
+        "/etcdserverpb.Auth/Authenticate", "/etcdserverpb.Cluster/MemberList",
+        "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"};
     list_write(body, "{\"password\":\"", "a", 5000, "\"}");
     expect("POST", "/login", 413, "8 KiB");
     expect("POST", "/v3/auth/authenticate", 400, "8 KiB");

@@ -181,6 +181,40 @@ static void a_state_transfer_ends_streams_so_that_clients_try_again(void **state
     grpc_client_close(client);
 }
 
+static uint64_t health_next(struct grpc_client_call *call)
+{
+    struct field message = {0};
+
+    assert_true(grpc_client_next(call, &message.bytes, &message.n));
+    return protobuf_field(message, 1, 0).number;
+}
+
+/* The stream outlasts those of keys. */
+static void a_watch_of_health_tells_each_change(void **state)
+{
+    enum { SERVING = 1, NOT_SERVING, SERVICE_UNKNOWN };
+    static const char path[] = "/grpc.health.v1.Health/Watch";
+    const size_t leader = cluster_wait_leader(cluster);
+    struct grpc_client *client = grpc_client_open(addresses[leader]);
+    struct grpc_client_call *whole = grpc_client_begin(client, path, NULL);
+    struct grpc_client_call *other = grpc_client_begin(client, path, NULL);
+    const struct watch_stream keys = watch_open(client, NULL);
+
+    grpc_client_send(other, "\n\1x", 3, true);
+    assert_int_equal(health_next(other), SERVICE_UNKNOWN);
+    grpc_client_send(whole, "", 0, true);
+    assert_int_equal(health_next(whole), SERVING);
+    cluster_node_signal(cluster, (leader + 1) % NODES, SIGSTOP);
+    cluster_node_signal(cluster, (leader + 2) % NODES, SIGSTOP);
+    assert_int_equal(health_next(whole), NOT_SERVING);
+    assert_int_equal(grpc_client_wait(keys.call).code, 14);
+    cluster_node_signal(cluster, (leader + 1) % NODES, SIGCONT);
+    cluster_node_signal(cluster, (leader + 2) % NODES, SIGCONT);
+    assert_int_equal(health_next(whole), SERVING);
+    grpc_client_close(client);
+    put(leader, "healthy", 7);
+}
+
 /* The Go client gives up a watch after "no leader", and tries again after any other text. */
 static void without_a_leader_only_those_who_ask_are_told_to_give_up(void **state)
 {
@@ -226,6 +260,7 @@ int main(void)
         cmocka_unit_test(refusals_name_the_remedy),
         cmocka_unit_test(a_watch_outlasts_a_move_of_the_leader),
         cmocka_unit_test(a_state_transfer_ends_streams_so_that_clients_try_again),
+        cmocka_unit_test(a_watch_of_health_tells_each_change),
         cmocka_unit_test(without_a_leader_only_those_who_ask_are_told_to_give_up),
     };
     return cmocka_run_group_tests(tests, nodes_start, cluster_teardown);

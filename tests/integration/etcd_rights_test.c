@@ -133,6 +133,7 @@ static const struct probed calls[] = {
     {RPC "Maintenance/Snapshot", "maintenance/snapshot", "{}", .needs = ADMIN, UNIMPLEMENTED},
     {RPC "Maintenance/Downgrade", "maintenance/downgrade", "{}", .needs = ADMIN, UNIMPLEMENTED},
     {"/grpc.health.v1.Health/Check", "/health", "{}", .needs = PUBLIC},
+    {"/grpc.health.v1.Health/Watch", NULL, "{}", .needs = PUBLIC},
     {NULL, "/version", "{}", .needs = PUBLIC},
 
     {RPC "Auth/Authenticate", "auth/authenticate", "{'name#1': 'ann', 'password#2': 'right'}", .needs = PUBLIC},

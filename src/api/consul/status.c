@@ -11,6 +11,7 @@
 
 /* The version of Consul whose answers these are. Some clients compare it. */
 #define CONSUL_VERSION  "1.21.0"
+#define CONSUL_REVISION "tierkv"
 #define SESSION_TTL_MIN 1000000000 /* Nanoseconds */
 
 void status_leader_endpoint(h2o_req_t *req, struct loop *loop)
@@ -49,9 +50,9 @@ static json_t *member_json(const struct loop *loop, const char *name, uint64_t r
 
     (void)address_parse(raft_address, &address);
     naming_uuid(raft_id, id);
-    json_t *tags =
-        json_pack("{s:s, s:s, s:s, s:s, s:s}", "role", "consul", "dc",
-                  loop->server->options.datacenter, "id", id, "build", CONSUL_VERSION, "vsn", "2");
+    json_t *tags = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "role", "consul", "dc",
+                             loop->server->options.datacenter, "id", id, "build",
+                             CONSUL_VERSION ":" CONSUL_REVISION, "vsn", "2", "segment", "");
     return json_pack("{s:s, s:s, s:i, s:o, s:i}", "Name", name, "Addr", address.host, "Port",
                      (int)address.port, "Tags", tags, "Status", 1);
 }
@@ -86,6 +87,19 @@ static json_t *stats_json(const struct replica_status *status)
                      json_sprintf("%" PRIu64, status->last_log_index));
 }
 
+/* The settings that Nomad reads. -1 is Consul's number for a port that is off. */
+static json_t *debug_config_json(const char *dns_listen)
+{
+    struct address dns;
+    const bool has_dns = dns_listen != NULL && address_parse(dns_listen, &dns);
+    json_t *addresses =
+        has_dns ? json_pack("[s+, s+]", "tcp://", dns_listen, "udp://", dns_listen) : json_array();
+
+    return json_pack("{s:b, s:i, s:i, s:i, s:o}", "ConnectEnabled", 0, "GRPCPort", -1,
+                     "GRPCTLSPort", -1, "DNSPort", has_dns ? (int)dns.port : -1, "DNSAddrs",
+                     addresses);
+}
+
 void agent_self_endpoint(h2o_req_t *req, struct loop *loop)
 {
     const struct http_server_options *options = &loop->server->options;
@@ -98,11 +112,12 @@ void agent_self_endpoint(h2o_req_t *req, struct loop *loop)
     json_t *config =
         json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i}", "Datacenter", options->datacenter,
                   "NodeName", options->name, "NodeID", id, "Server", 1, "Version", CONSUL_VERSION,
-                  "Revision", "", "SessionTTLMin", SESSION_TTL_MIN);
+                  "Revision", CONSUL_REVISION, "SessionTTLMin", SESSION_TTL_MIN);
     const bool monitors =
         caller_has(loop, caller_of(req), RIGHT_MONITOR, (struct scope){.shape = SCOPE_CLUSTER});
     answer_value(req, loop,
-                 json_pack("{s:o, s:o, s:o, s:{}}", "Config", config, "Member",
+                 json_pack("{s:o, s:o, s:o, s:o, s:{}}", "Config", config, "DebugConfig",
+                           debug_config_json(options->dns_listen), "Member",
                            member_json(loop, options->name, raft_id, status.raft_address), "Stats",
                            monitors ? stats_json(&status) : json_object(), "Meta"));
 }

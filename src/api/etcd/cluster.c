@@ -34,12 +34,18 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state)
     ret_state->db_bytes = stats.warm_used_bytes + stats.warm_free_bytes + stats.cold_bytes;
     ret_state->db_bytes_in_use = stats.warm_used_bytes + stats.cold_live_bytes;
     ret_state->hash = (uint32_t)(position.state_hash ^ position.state_hash >> 32);
-    ret_state->version = ETCD_VERSION;
+    ret_state->version = loop->server->options.etcd_version;
     ret_state->error = ret_state->replica.leader_id == 0 ? etcd_error_text(ETCD_NO_LEADER) : NULL;
     ret_state->compacted = floor > 0 ? (int64_t)floor : -1;
     ret_state->alarm = ret_state->replica.no_space;
     const struct replica_member *self = member_of(&ret_state->replica, ret_state->header.member_id);
     ret_state->is_learner = self != NULL && self->role != REPLICA_MEMBER_VOTER;
+}
+
+enum cluster_health cluster_health(struct loop *loop)
+{
+    loop_view_renew(loop);
+    return loop->view.leader_len > 0 ? HEALTH_SERVING : HEALTH_NOT_SERVING;
 }
 
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision)

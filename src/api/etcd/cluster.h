@@ -5,10 +5,8 @@
 
 #include "api/etcd/call.h"
 
-/* Clients choose the paths and forms of their requests by the version: three plain numbers. Kubernetes asks
- * watches for their progress only from 3.5.13 on. */
-#define ETCD_VERSION         "3.5.13"
-#define ETCD_CLUSTER_VERSION "3.5.0"
+/* The statuses of grpc.health.v1. */
+enum cluster_health { HEALTH_SERVING = 1, HEALTH_NOT_SERVING, HEALTH_SERVICE_UNKNOWN };
 
 struct cluster_state {
     struct etcd_header header;
@@ -41,6 +39,8 @@ struct cluster_members {
 };
 
 void cluster_state(struct loop *loop, struct cluster_state *ret_state);
+/* A node serves while it knows a leader. */
+enum cluster_health cluster_health(struct loop *loop);
 /* For the answer to one of the calls below. */
 void cluster_members(const struct kv_call *call, struct cluster_members *ret_members);
 /* Why there is no hash of that revision, for the code 11; NULL: there is one. 0 is the present. */

@@ -6,6 +6,7 @@
 #include "api/etcd/sockets.h"
 #include "http/respond.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* ---- Routes ---- */
@@ -56,12 +57,23 @@ void etcd_unknown(h2o_req_t *req, struct loop *loop)
 
 static void health_answer(h2o_req_t *req, struct loop *loop)
 {
-    loop_view_renew(loop);
-    if (loop->view.leader_len > 0) {
+    if (cluster_health(loop) == HEALTH_SERVING) {
         answer_text(req, loop, 200, "{\"health\":\"true\"}");
     } else {
         answer_text(req, loop, 503, "{\"health\":\"false\"}");
     }
+}
+
+/* A cluster's version has no patch number. */
+static void version_answer(h2o_req_t *req, struct loop *loop)
+{
+    enum { TEXT_BYTES = 80 };
+    const char *version = loop->server->options.etcd_version;
+    char *text = h2o_mem_alloc_pool(&req->pool, TEXT_BYTES);
+
+    snprintf(text, TEXT_BYTES, "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%.*s.0\"}", version,
+             (int)(strrchr(version, '.') - version), version);
+    answer_plain(req, loop, 200, "application/json", text);
 }
 
 void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
@@ -76,9 +88,7 @@ void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t l
         } else if (h2o_memis(path, length, H2O_STRLIT("/health"))) {
             health_answer(req, loop);
         } else {
-            answer_plain(req, loop, 200, "application/json",
-                         "{\"etcdserver\":\"" ETCD_VERSION
-                         "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}");
+            version_answer(req, loop);
         }
         return;
     }

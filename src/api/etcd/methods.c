@@ -208,20 +208,17 @@ static void defragment_answer(struct loop *loop, const union etcd_request *reque
     (void)answer;
 }
 
-/* A node serves while it knows a leader. As etcd, it tells only the health of the whole server. */
+/* As etcd, it tells only the health of the whole server. */
 static void health_answer(struct loop *loop, const union etcd_request *request,
                           struct etcd_answer *answer)
 {
-    enum { SERVING = 1, NOT_SERVING = 2 };
-
     if (request->service.n > 0) {
         answer->code = CODE_NOT_FOUND;
         answer->refusal = "unknown service";
         return;
     }
-    loop_view_renew(loop);
     answer->type = &etcd_health_response;
-    answer->state.health = loop->view.leader_len > 0 ? SERVING : NOT_SERVING;
+    answer->state.health = cluster_health(loop);
 }
 
 /* ---- The table ---- */
@@ -301,6 +298,7 @@ const struct etcd_method etcd_methods[] = {
      .refusal = "there are no snapshots in etcd's format: use tierkv backup, or GET /backup"},
     {RPC_ANSWER(SERVER "Maintenance/Downgrade"), .refusal = "there are no downgrades"},
     {RPC_ANSWER("/grpc.health.v1.Health/Check"), .answer = health_answer, .request = &etcd_health_request},
+    {RPC(RPC_HEALTH_PATH), .rpc_stream = &rpc_health},
 
     AUTH_CALLS(AUTH)
 

@@ -76,6 +76,7 @@ static const struct route rpc_rows[] = {
     ROW(SERVER "Maintenance/Snapshot", RIGHT_ADMIN),
     ROW(SERVER "Maintenance/Downgrade", RIGHT_ADMIN),
     ROW("/grpc.health.v1.Health/Check", RIGHTS_PUBLIC),
+    ROW("/grpc.health.v1.Health/Watch", RIGHTS_PUBLIC),
 };
 /* clang-format on */
 

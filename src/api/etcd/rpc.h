@@ -29,7 +29,8 @@ void rpc_answer_message(struct grpc_call *call, const void *bytes, size_t n);
 /* The streams in rpc_streams.c. */
 #define RPC_WATCH_PATH      "/etcdserverpb.Watch/Watch"
 #define RPC_KEEP_ALIVE_PATH "/etcdserverpb.Lease/LeaseKeepAlive"
-extern const struct grpc_method rpc_watch, rpc_keep_alive;
+#define RPC_HEALTH_PATH     "/grpc.health.v1.Health/Watch"
+extern const struct grpc_method rpc_watch, rpc_keep_alive, rpc_health;
 
 void rpc_fail(struct grpc_call *call, enum etcd_error error);
 

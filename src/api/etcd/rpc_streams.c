@@ -1,7 +1,10 @@
-/* The streams of gRPC: Watch, with any number of watches (watches.h), and LeaseKeepAlive (renewals.h).
+/* The streams of gRPC: Watch, with any number of watches (watches.h), LeaseKeepAlive (renewals.h),
+ * and the Watch of grpc.health.v1.
  *
  * Failure: a node that has long been without a leader ends its watch streams, since changes may be missing. Clients
  * open another stream by themselves, and go on after the last revision that they saw. */
+#include "api/etcd/cluster.h"
+#include "api/etcd/methods.h"
 #include "api/etcd/proto_read.h"
 #include "api/etcd/proto_write.h"
 #include "api/etcd/renewals.h"
@@ -236,3 +239,81 @@ const struct grpc_method rpc_keep_alive = {.path = RPC_KEEP_ALIVE_PATH,
                                            .finished = keep_alive_finished,
                                            .sent = keep_alive_sent,
                                            .closed = keep_alive_closed};
+
+/* ---- Health ---- */
+
+struct health {
+    struct waiting_client client; /* First */
+    struct grpc_call *call;       /* NULL: the request has not come */
+    enum cluster_health told;
+};
+
+/* It does not wait for room: a change takes seven bytes, and changes are seconds apart. */
+static void health_tell(struct health *health, enum cluster_health status)
+{
+    if (status != health->told) {
+        health->told = status;
+        proto_put_number(grpc_message_begin(health->call), 1, status);
+        grpc_message_end(health->call);
+    }
+}
+
+static void health_look(struct waiting_client *client, uint64_t now_ms)
+{
+    struct health *health = (struct health *)client;
+
+    (void)now_ms;
+    health_tell(health, cluster_health(health->call->loop));
+}
+
+/* The stream outlasts a time without a leader, which is what it reports. */
+static bool health_end(struct waiting_client *client, enum waiter_end end)
+{
+    if (end != WAITER_STOPPING) {
+        health_look(client, 0);
+        return false;
+    }
+    rpc_fail(((struct health *)client)->call, ETCD_STOPPED);
+    waiting_client_end(client);
+    return true;
+}
+
+/* The protocol keeps the stream of an unknown service open. */
+static void health_message(struct grpc_call *call, const void *bytes, size_t n)
+{
+    static const struct waiting_client_type type = {health_look, health_end};
+    struct health *health = call->own;
+    struct proto_reader reader = {0};
+    union etcd_request request;
+
+    proto_read(&reader, &etcd_health_request, (struct kv_bytes){bytes, n}, &request);
+    if (reader.code != 0) {
+        grpc_end(call, reader.code, reader.fault);
+    } else if (health->call == NULL) {
+        health->call = call;
+        if (request.service.n > 0) {
+            health_tell(health, HEALTH_SERVICE_UNKNOWN);
+        } else {
+            health_tell(health, cluster_health(call->loop));
+            waiting_client_begin(call->loop, &health->client, &type, UINT64_MAX);
+        }
+    }
+}
+
+static void health_finished(struct grpc_call *call)
+{
+    if (((const struct health *)call->own)->call == NULL) {
+        grpc_end(call, GRPC_INTERNAL, "the call has no request");
+    }
+}
+
+static void health_closed(struct grpc_call *call)
+{
+    waiting_client_end(call->own);
+}
+
+const struct grpc_method rpc_health = {.path = RPC_HEALTH_PATH,
+                                       .own_bytes = sizeof(struct health),
+                                       .message = health_message,
+                                       .finished = health_finished,
+                                       .closed = health_closed};

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static json_t *hex(uint64_t value)
 {
@@ -170,6 +171,24 @@ static void render_history(struct metrics_text *text, const struct replica_statu
                        status->history_failing);
 }
 
+/* Under Prometheus' usual name, which `etcdctl check datascale` reads. */
+static void render_resident(struct metrics_text *text)
+{
+    char line[128];
+    FILE *file = fopen("/proc/self/statm", "re");
+
+    if (file == NULL) {
+        return;
+    }
+    const char *pages = fgets(line, sizeof(line), file) != NULL ? strchr(line, ' ') : NULL;
+    if (pages != NULL) {
+        metrics_render_one(text, "process_resident_memory_bytes", "gauge",
+                           "Resident memory of the process, with mapped pages of the warm tier",
+                           strtod(pages, NULL) * (double)sysconf(_SC_PAGESIZE));
+    }
+    fclose(file);
+}
+
 void metrics_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct metrics_text text = {0};
@@ -186,6 +205,7 @@ void metrics_endpoint(h2o_req_t *req, struct loop *loop)
     metrics_render_one(&text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
                        (double)atomic_load(&loop->server->waiters));
     render_budget(&text, loop->server->budget);
+    render_resident(&text);
     metrics_render_one(&text, "tierkv_log_lines_dropped_total", "counter",
                        "Log lines dropped because nothing read them in time",
                        (double)log_dropped());

@@ -14,7 +14,7 @@ static void nothing_given_leaves_the_defaults(void **unused)
     assert_string_equal(loaded.config.data_dir, "/d");
     assert_string_equal(loaded.config.http_listen, "127.0.0.1:8091");
     assert_string_equal(loaded.config.join, "");
-    assert_int_equal(loaded.config.max_value_bytes, 1 << 20);
+    assert_int_equal(loaded.config.max_value_bytes, 1536 << 10);
     assert_int_equal(loaded.config.request_timeout, 10000);
     assert_true(loaded.config.warm_map_bytes == UINT64_C(1) << 40);
     assert_true(loaded.config.direct_io);
@@ -179,6 +179,13 @@ static void settings_that_contradict_each_other_are_refused(void **unused)
     REFUSED(LOAD("--heartbeat=600ms"), "heartbeat", "half of election_timeout", "1000ms");
     REFUSED(LOAD("--operations-bytes-max=1MiB"), "operations_bytes_max", "max_body_bytes");
     REFUSED(LOAD("--warm-map-bytes=1GiB"), "warm_map_bytes", "warm_bytes");
+}
+
+static void the_version_of_etcd_is_three_numbers(void **unused)
+{
+    REFUSED(LOAD("--etcd-version=3.5.26-rc"), "etcd_version", "3.MINOR.PATCH");
+    REFUSED(LOAD("--etcd-version=v3.5.26"), "etcd_version", "3.MINOR.PATCH");
+    REFUSED(LOAD("--etcd-version=3.526"), "etcd_version", "3.MINOR.PATCH");
 }
 
 static void operations_have_room_for_the_largest_write(void **unused)
@@ -464,6 +471,7 @@ int main(void)
         cmocka_unit_test(addresses_are_checked_before_anything_starts),
         cmocka_unit_test(a_wildcard_needs_an_address_for_others),
         cmocka_unit_test(settings_that_contradict_each_other_are_refused),
+        cmocka_unit_test(the_version_of_etcd_is_three_numbers),
         cmocka_unit_test(operations_have_room_for_the_largest_write),
         cmocka_unit_test(prices_and_latencies_are_three_numbers),
         cmocka_unit_test(an_unknown_name_is_named_with_a_suggestion),

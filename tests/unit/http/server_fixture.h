@@ -92,6 +92,7 @@ static inline struct fixture *fixture_new(struct tiers_options tiers)
                                               .idle_timeout_ms = 60000,
                                               .name = "n0",
                                               .api = &api_routes,
+                                              .etcd_version = "3.5.26",
                                               .replica = f->replica,
                                               .tiers = f->tiers};
     return f;
