@@ -34,6 +34,7 @@ tierkv_module(dns tierkv_base resolv)
 tierkv_module(storage tierkv_backup tierkv_base tierkv_replica tierkv_state tierkv_command tierkv_tiers)
 tierkv_module(json tierkv_base PkgConfig::TIERKV_JANSSON)
 tierkv_module(kv tierkv_replica tierkv_watch PkgConfig::TIERKV_XXHASH)
+tierkv_module(checks tierkv_kv ${client_packages} PkgConfig::TIERKV_XXHASH)
 tierkv_module(front tierkv_kv tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
 tierkv_module(http tierkv_front tierkv_json PkgConfig::TIERKV_H2O
               PkgConfig::TIERKV_OPENSSL ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON)
@@ -43,7 +44,7 @@ tierkv_module(server tierkv_http tierkv_grpc)
 set_source_files_properties(
   http/h2o/answer_fields.c server/patrol.c http/h2o/guard.c http/h2o/guard_body.c http/h2o/guard_expect.c PROPERTIES
   INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/http/h2o/internal)
-tierkv_module(api tierkv_http tierkv_grpc tierkv_storage)
+tierkv_module(api tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
 # Reading libh2o's headers is a fifth of the work for these files. Builds without a sanitizer show a missing include.
 if(TIERKV_SANITIZE)
   foreach(module front http server api)

@@ -2,7 +2,7 @@
  * the disk upwards, waits for a signal, and closes them from the network
  * downwards.
  *
- *   settings ▶ data directory ▶ tiers ▶ replica ▶ front loops ▶ DNS ▶ joiner
+ *   settings ▶ data directory ▶ tiers ▶ replica ▶ front loops ▶ DNS ▶ checker ▶ joiner
  *
  * A part that cannot go on (a failed fsync, a damaged log) ends the process at
  * once with status 1: what was acknowledged is in the logs of a majority, and
@@ -18,6 +18,7 @@
 #include "base/memory_budget.h"
 #include "base/service.h"
 #include "base/signals.h"
+#include "checks/checker.h"
 #include "node/addresses.h"
 #include "node/datadir.h"
 #include "node/dns_service.h"
@@ -43,8 +44,9 @@
 #define EXIT_USAGE 2
 
 /* Beside client connections: files of the log and the cold tier, peers, rings,
- * event loops, DNS. */
+ * event loops, DNS, and this many runs of health checks. */
 #define DESCRIPTORS_RESERVED 512
+#define CHECK_RUNS_RESERVED  64
 
 #define ERROR_TEXT_BYTES 512
 
@@ -78,6 +80,7 @@ struct node {
     struct http_server *http;
     struct feed *feed; /* From the replica to the server */
     struct dns_service dns;
+    struct checker *checker;
     struct joining joining;
     struct addresses addresses;
     uint32_t connections_max;
@@ -434,6 +437,7 @@ static int http_open(struct node *node)
         .datacenter = config->datacenter,
         .allowed_origins = config->http_allowed_origins,
         .allowed_hosts = config->http_allowed_hosts,
+        .check_networks = config->check_networks,
         .address = node->addresses.http_told,
         .etcd_address = node->addresses.etcd_told,
         .etcd_version = config->etcd_version,
@@ -478,6 +482,18 @@ static int dns_open(struct node *node)
                : fail_start("DNS queries cannot be served", error_text);
 }
 
+/* Health checks also get the descriptors that clients cannot use. */
+static int checker_open(struct node *node)
+{
+    const uint64_t spare = descriptors_raise() - node->connections_max - DESCRIPTORS_RESERVED;
+    node->checker = checker_start(node->replica, node->config.check_networks,
+                                  CHECK_RUNS_RESERVED + spare / CHECKER_RUN_DESCRIPTORS,
+                                  node->config.election_timeout);
+    return node->checker != NULL
+               ? 0
+               : fail_start("health checks not started", "out of memory or descriptors");
+}
+
 static int joining_open(struct node *node)
 {
     const char *reason;
@@ -499,7 +515,7 @@ static int node_open(struct node *node)
     if (replica_has_wrong_data(node->replica)) {
         return 0;
     }
-    if (dns_open(node) != 0 || joining_open(node) != 0) {
+    if (dns_open(node) != 0 || checker_open(node) != 0 || joining_open(node) != 0) {
         return -1;
     }
     log_info("ready", LOG_TEXT("http", node->addresses.http.listen),
@@ -520,6 +536,7 @@ static int node_open(struct node *node)
 static int node_close(struct node *node)
 {
     int result = 0;
+    checker_stop(node->checker);
     /* First, while clients can still be told the new leader. */
     if (node->replica != NULL && node->http != NULL) {
         replica_hand_over(node->replica);
@@ -534,6 +551,7 @@ static int node_close(struct node *node)
         storage_lead_to(&node->storage, NULL);
         replica_stop(node->replica);
     }
+    checker_free(node->checker);
     http_server_free(node->http);
     feed_free(node->feed);
     backups_close(node->backups);
@@ -546,6 +564,7 @@ static int node_close(struct node *node)
         datadir_close(&node->datadir);
     }
     addresses_release(&node->addresses);
+    node->checker = NULL;
     node->http = NULL;
     node->feed = NULL;
     node->backups = NULL;

@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/config_prefixes.h"
 #include "base/config_value.h"
+#include "base/networks.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -108,6 +109,15 @@ static int datacenter_check(struct config_objection *objection, const struct con
                ? 0
                : refuse(objection, CONFIG_SETTING_datacenter,
                         "\"%s\" may have only small letters, digits, - and _", name);
+}
+
+static int networks_check(struct config_objection *objection, const struct config *config)
+{
+    const char *fault = networks_fault(config->check_networks);
+    return fault == NULL ? 0
+                         : refuse(objection, CONFIG_SETTING_check_networks,
+                                  "\"%.*s\" must be an IP address, or a network such as 10.0.0.0/8",
+                                  (int)strcspn(fault, ","), fault);
 }
 
 static int join_check(struct config_objection *objection, const struct config *config)
@@ -273,7 +283,7 @@ int config_check(const struct config *config, struct config_objection *ret_objec
     }
     if (tls_check(objection, config) != 0 || writes_check(objection, config) != 0 ||
         latencies_check(objection, config) != 0 || trace_check(objection, config) != 0 ||
-        keep_warm_check(objection, config) != 0) {
+        keep_warm_check(objection, config) != 0 || networks_check(objection, config) != 0) {
         return -1;
     }
     if (strcmp(config->policy, "auto") == 0 && !config->curve) {

@@ -105,6 +105,9 @@
     X(flag, insecure, "false", 0, 0, SECURITY, MAIN,                                               \
       "Allows other addresses than loopback without TLS, and clients there without users.",        \
       "Set it only in a network where everybody may read and change everything.")                  \
+    X(list, check_networks, "", 0, 4096, SECURITY, MORE,                                           \
+      "Networks that any health check may call, such as 10.0.0.0/8. The same on all nodes.",       \
+      "Set it if services are registered from another address than their own.")                    \
     X(ms, login_ttl, "15m", 1000, 86400000, SECURITY, MORE,                                        \
       "Time for which a login with a password holds.",                                             \
       "Raise it if clients cannot log in again by themselves.")                                    \

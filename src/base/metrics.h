@@ -75,9 +75,19 @@
       METRIC_HANDSHAKES_HELP)                                                                      \
     X(METRIC_HANDSHAKES_SLOWED, "tierkv_tls_handshakes_slowed_total",                              \
       "Handshakes that were delayed or refused because their address began too many")              \
+    X(METRIC_CHECKS_PASSING, "tierkv_check_runs_total{result=\"passing\"}", METRIC_CHECKS_HELP)    \
+    X(METRIC_CHECKS_WARNING, "tierkv_check_runs_total{result=\"warning\"}", METRIC_CHECKS_HELP)    \
+    X(METRIC_CHECKS_CRITICAL, "tierkv_check_runs_total{result=\"critical\"}", METRIC_CHECKS_HELP)  \
+    X(METRIC_CHECKS_LATE, "tierkv_check_late_total",                                               \
+      "Runs of health checks that began a second or more after their time")                        \
+    X(METRIC_CHECKS_REFUSED, "tierkv_check_refused_total",                                         \
+      "Runs of health checks that failed because their address is not allowed")                    \
+    X(METRIC_CHECKS_WRITES, "tierkv_check_writes_total",                                           \
+      "Changes of health checks that this node has written as the leader")                         \
     X(METRIC_DNS_QUERIES_UDP, "tierkv_dns_queries_total{protocol=\"udp\"}",                        \
       "DNS queries received")                                                                      \
     X(METRIC_DNS_QUERIES_TCP, "tierkv_dns_queries_total{protocol=\"tcp\"}", "DNS queries received")
+#define METRIC_CHECKS_HELP     "Runs of HTTP, TCP and gRPC health checks"
 #define METRIC_RELOADS_HELP    "Times that changed certificates, keys or authorities were read"
 #define METRIC_HANDSHAKES_HELP "TLS handshakes of clients"
 

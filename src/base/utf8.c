@@ -47,6 +47,13 @@ size_t utf8_length(const unsigned char *text)
     return sequence_length(text, 4); /* A NUL fits only at the start */
 }
 
+void utf8_repair(char *bytes, size_t n)
+{
+    for (size_t at = utf8_prefix(bytes, n); at < n; at += utf8_prefix(bytes + at, n - at)) {
+        bytes[at] = '?';
+    }
+}
+
 bool utf8_is_control(const unsigned char *text)
 {
     return text[0] < 0x20 || text[0] == 0x7f || (text[0] == 0xc2 && text[1] < 0xa0);

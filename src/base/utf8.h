@@ -12,6 +12,9 @@ size_t utf8_length(const unsigned char *text);
 /* Returns the length of the longest well-formed part at the start of `n` bytes. */
 size_t utf8_prefix(const char *bytes, size_t n);
 
+/* Replaces each of the `n` bytes that is not part of a well-formed sequence by a question mark. */
+void utf8_repair(char *bytes, size_t n);
+
 /* Whether a text starts with a control character, which could move a terminal's cursor: U+0001 to
  * U+001F, or U+007F to U+009F. Also true for the NUL. */
 bool utf8_is_control(const unsigned char *text);

@@ -46,6 +46,7 @@ struct http_server_options {
     const char *datacenter;          /* For Consul's clients; borrowed */
     const char *allowed_origins;     /* Of web pages, separated by commas. "*": any; NULL: none */
     const char *allowed_hosts;       /* For browsers, in the same form; borrowed */
+    const char *check_networks;      /* That health checks may call; borrowed, or NULL */
     const char *address;             /* The host:port that clients are told; borrowed, or NULL */
     const char *etcd_address;        /* The same for etcd_listen */
     const char *etcd_version;        /* For etcd's clients: 3.MINOR.PATCH; borrowed */

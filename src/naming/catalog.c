@@ -19,7 +19,7 @@ static struct naming_key by_session(const struct naming_item *item)
     return (struct naming_key){.texts = {item->node, item->id}, .session = item->lease};
 }
 
-static struct naming_key by_uuid(const struct naming_item *item)
+static struct naming_key by_id_first(const struct naming_item *item)
 {
     return (struct naming_key){.texts = {item->id, item->node}};
 }
@@ -44,9 +44,10 @@ static const naming_key_of keys[NAMING_INDEXES] = {
     [NAMING_SERVICES] = by_id,
     [NAMING_CHECKS] = by_id,
     [NAMING_SESSION_CHECKS] = by_session,
-    [NAMING_NODES_BY_UUID] = by_uuid,
+    [NAMING_NODES_BY_UUID] = by_id_first,
     [NAMING_SERVICES_BY_NAME] = by_name,
     [NAMING_CHECKS_BY_SERVICE] = by_service,
+    [NAMING_CHECKS_BY_ID] = by_id_first,
     [NAMING_BY_LEASE] = by_lease,
 };
 
@@ -56,7 +57,8 @@ static bool index_has(enum naming_index index, const struct naming_item *item)
            (index == item->kind ||
             (index == NAMING_NODES_BY_UUID && item->kind == NAMING_NODE && *item->id != '\0') ||
             (index == NAMING_SERVICES_BY_NAME && item->kind == NAMING_SERVICE) ||
-            (index == NAMING_CHECKS_BY_SERVICE && item->kind == NAMING_CHECK) ||
+            ((index == NAMING_CHECKS_BY_SERVICE || index == NAMING_CHECKS_BY_ID) &&
+             item->kind == NAMING_CHECK) ||
             (index == NAMING_BY_LEASE && item->lease != 0));
 }
 
@@ -101,6 +103,11 @@ bool naming_catalog_add(struct naming_catalog *catalog, const struct naming_item
                                        naming_catalog_replace(catalog, NULL, copy));
     naming_item_release(copy);
     return done;
+}
+
+size_t naming_items_max(const struct naming_catalog *catalog)
+{
+    return catalog->bytes / ITEM_OVERHEAD_BYTES;
 }
 
 void naming_seek(const struct naming_catalog *catalog, enum naming_index index, const char *first,

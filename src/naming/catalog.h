@@ -16,6 +16,7 @@ enum naming_index {
     NAMING_NODES_BY_UUID,     /* Id, node */
     NAMING_SERVICES_BY_NAME,  /* Name, node, id */
     NAMING_CHECKS_BY_SERVICE, /* Node, id of the service, id */
+    NAMING_CHECKS_BY_ID,      /* Id, node */
     NAMING_BY_LEASE,          /* Lease, node, id */
     NAMING_INDEXES
 };
@@ -34,6 +35,9 @@ bool naming_catalog_replace(struct naming_catalog *catalog, const struct naming_
                             const struct naming_item *after);
 /* Adds a copy, unless the catalog has an item with that identity. False as above. */
 bool naming_catalog_add(struct naming_catalog *catalog, const struct naming_item *item);
+
+/* The catalog has no more items than this. */
+size_t naming_items_max(const struct naming_catalog *catalog);
 
 /* The items whose key begins with these texts. `second`, or both, may be NULL. */
 void naming_seek(const struct naming_catalog *catalog, enum naming_index index, const char *first,

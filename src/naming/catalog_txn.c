@@ -123,7 +123,8 @@ static void checks_trim(struct catalog_txn *txn, const struct naming_item *servi
     struct naming_cursor cursor;
     naming_seek(&before, NAMING_CHECKS_BY_SERVICE, service->node, service->id, &cursor);
     for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
-        if (check->ttl_ms != 0 && !naming_has_tag(service, check->id)) {
+        if ((check->ttl_ms != 0 || (check->flags & NAMING_PROBED) != 0) &&
+            !naming_has_tag(service, check->id)) {
             item_remove(txn, check);
         }
     }
@@ -151,12 +152,13 @@ static void check_set(struct catalog_txn *txn, const struct naming_item *before,
     }
 }
 
-/* A full catalog takes the status without the output. */
+/* A full catalog takes the status without the output. A probed check also takes its first output. */
 static void status_set(struct catalog_txn *txn, const struct naming_item *before, uint64_t status,
                        const char *output)
 {
     struct naming_item check = *before;
-    if (status != before->status) {
+    if (status != before->status ||
+        ((before->flags & NAMING_PROBED) != 0 && *before->output == '\0')) {
         check.status = status;
         check.output = txn->catalog.bytes + strlen(output) <= NAMING_BYTES_MAX ? output : "";
     }
@@ -282,9 +284,12 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
     case NAMING_ADD:
         return before == NULL ? item_register(txn, NULL, item) : NAMING_ACCEPTED;
     case NAMING_DEFINE:
+    case NAMING_PROBE:
         if (before != NULL) {
             defined.status = before->status;
-            defined.output = before->output;
+            defined.output = verb == NAMING_DEFINE || strcmp(before->details, item->details) == 0
+                                 ? before->output
+                                 : "";
         }
         return item_register(txn, before, &defined);
     case NAMING_REPORT:
@@ -295,6 +300,12 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
             return NAMING_NO_TTL;
         }
         status_set(txn, before, item->status, item->output);
+        return NAMING_ACCEPTED;
+    case NAMING_RESULT:
+        if (before != NULL && (before->flags & NAMING_PROBED) != 0 &&
+            before->modified == item->modified) {
+            status_set(txn, before, item->status, item->output);
+        }
         return NAMING_ACCEPTED;
     case NAMING_EXPECT:
         if ((item->flags & NAMING_LIMIT) != 0) {

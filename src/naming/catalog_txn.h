@@ -31,7 +31,13 @@ enum naming_verb {
      * it concern (reach.h) */
     NAMING_EXPECT = 5,
     NAMING_REMOVE = 6, /* Removes it, with all that depends on it */
-    NAMING_TRIM = 7,   /* Removes the service's TTL checks, except those that `tags` lists */
+    NAMING_TRIM =
+        7, /* Removes the service's TTL and probed checks, except those that `tags` lists */
+    /* From cluster version 2 on */
+    NAMING_PROBE =
+        8, /* As NAMING_DEFINE, for a check whose status the leader sets. With other details it loses its output */
+    NAMING_RESULT =
+        9, /* Gives such a check this status and output, if it is there and has this `modified` */
 };
 
 /* Results of commands keep these numbers. */

@@ -24,6 +24,8 @@ enum naming_flag {
     NAMING_OF_AGENT = 1,     /* A node that stands for a client. It goes with the last item on it */
     NAMING_TAG_OVERRIDE = 2, /* Of a service; only kept for clients */
     NAMING_LIMIT = 4,        /* Only in a step: see NAMING_EXPECT */
+    NAMING_PROBED = 8,       /* A check that the leader runs: see checks/definition.h */
+    NAMING_MEMBER_DOWN = 16, /* The check of a member that is down: see checks/report.h */
 };
 
 /* Texts one after the other, each with its NUL. */
@@ -40,7 +42,7 @@ struct naming_item {
         *id; /* Unique on its node. A node has its UUID here, a session check its check, if any */
     const char *name;
     const char *address;
-    const char *details; /* A JSON object that only clients read, or empty */
+    const char *details; /* A JSON object that means nothing here, or empty */
     struct naming_texts tags;
     struct naming_texts meta; /* Name, value, name, value … */
     uint64_t flags;           /* enum naming_flag */

@@ -97,7 +97,9 @@ static const char *name_tell(const struct command_op *op, struct audit_event *ev
     }
     event->texts[SUBJECT] = text_of("node", item.node);
     event->texts[DETAIL] = text_of(kinds[item.kind], item.id);
-    return verb == NAMING_REMOVE ? "deregister" : verb == NAMING_REPORT ? "health" : "register";
+    return verb == NAMING_REMOVE                            ? "deregister"
+           : verb == NAMING_REPORT || verb == NAMING_RESULT ? "health"
+                                                            : "register";
 }
 
 /* The texts of an event that do not lie in its command. */

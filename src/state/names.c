@@ -221,6 +221,9 @@ static int step_apply(struct names *names, struct catalog_txn *txn, const struct
 {
     struct naming_item item;
     enum naming_refusal refusal = NAMING_INVALID;
+    const enum naming_verb verb = *(const unsigned char *)op->key;
+    /* A member of release 0.2 refuses the later verbs, so all members must. */
+    const bool is_known = verb < NAMING_PROBE || names->store->has_limits;
     if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
         naming_item_decode(op->value, op->value_len, &item)) {
         bool lasts = true;
@@ -231,7 +234,7 @@ static int step_apply(struct names *names, struct catalog_txn *txn, const struct
             result->status = STATE_NO_LEASE;
             return error;
         }
-        refusal = catalog_txn_step(txn, *(const unsigned char *)op->key, &item);
+        refusal = is_known ? catalog_txn_step(txn, verb, &item) : NAMING_INVALID;
     }
     if (txn->is_too_large) {
         result->status = STATE_TOO_MANY;

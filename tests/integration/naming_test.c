@@ -138,7 +138,7 @@ static void refusals_name_their_cause_and_change_nothing(void **state)
     naming_put_gets(SERVICE "register", "", 400, "Missing service name");
     naming_put_gets(SERVICE "register", "{", 400, "Request decode failed");
     naming_put_gets(SERVICE "register", "{'Name':'web','Port':'1'}", 400, "an integer in Port");
-    naming_put_gets(SERVICE "register", "{'Name':'web','Check':{'HTTP':'x'}}", 400,
+    naming_put_gets(SERVICE "register", "{'Name':'web','Check':{'UDP':'x'}}", 400,
                     "Use a TTL check");
     naming_put_gets(SERVICE "register", "{'Name':'web','Chek':{}}", 400, "unknown field \"Chek\"");
     naming_put_gets(CHECK "register", "{'Name':'c','TTL':'1s','Service':'web'}", 400,

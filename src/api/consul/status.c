@@ -5,7 +5,8 @@
 #include "base/address.h"
 #include "front/caller.h"
 #include "http/caller.h"
-#include "naming/item.h"
+#include "naming/catalog_txn.h"
+#include "naming/registry.h"
 
 #include <inttypes.h>
 
@@ -13,6 +14,7 @@
 #define CONSUL_VERSION  "1.21.0"
 #define CONSUL_REVISION "tierkv"
 #define SESSION_TTL_MIN 1000000000 /* Nanoseconds */
+#define MEMBER_FAILED   4          /* A status of Serf */
 
 void status_leader_endpoint(h2o_req_t *req, struct loop *loop)
 {
@@ -60,14 +62,24 @@ static json_t *member_json(const struct loop *loop, const char *name, uint64_t r
 void agent_members_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct replica_status status;
+    struct naming_catalog catalog = {0};
     json_t *members = json_array();
 
     replica_status(loop->server->options.replica, &status);
+    if (loop->server->options.naming != NULL) {
+        naming_registry_read(loop->server->options.naming, &catalog);
+    }
     for (size_t i = 0; i < status.n_members; i++) {
         const struct replica_member *member = &status.members[i];
-        json_array_append_new(
-            members, member_json(loop, member->name, member->raft_id, member->raft_address));
+        const struct naming_item *check =
+            naming_find(&catalog, NAMING_CHECKS, member->name, NAMING_MEMBER_CHECK);
+        json_t *json = member_json(loop, member->name, member->raft_id, member->raft_address);
+        if (check != NULL && (check->flags & NAMING_MEMBER_DOWN) != 0) {
+            json_object_set_new(json, "Status", json_integer(MEMBER_FAILED));
+        }
+        json_array_append_new(members, json);
     }
+    naming_catalog_free(&catalog);
     answer_value(req, loop, members);
 }
 

@@ -73,8 +73,8 @@ static bool step_permit(struct trial *trial, enum naming_verb verb, const struct
 {
     const struct naming_catalog *catalog = &trial->draft.catalog;
     const struct naming_item *present = naming_find_same(catalog, item);
-    const bool registers =
-        verb == NAMING_SET || verb == NAMING_DEFINE || (verb == NAMING_ADD && present == NULL);
+    const bool registers = verb == NAMING_SET || verb == NAMING_DEFINE || verb == NAMING_PROBE ||
+                           (verb == NAMING_ADD && present == NULL);
     if (registers && prepares_for_others(trial, item) && !may_write(trial->access, SERVICES_ALL)) {
         return false;
     }

@@ -81,13 +81,14 @@ static void agent_write(const struct naming_call *call)
 void naming_service_register(struct naming_call *call)
 {
     registration_of_service(&call->form, body_of(call), naming_agent(call->req),
-                            flag_of(call, "replace-existing-checks"));
+                            &call->loop->server->options, flag_of(call, "replace-existing-checks"));
     agent_write(call);
 }
 
 void naming_check_register(struct naming_call *call)
 {
-    registration_of_check(&call->form, body_of(call), naming_agent(call->req));
+    registration_of_check(&call->form, body_of(call), naming_agent(call->req),
+                          &call->loop->server->options);
     agent_write(call);
 }
 

@@ -64,7 +64,8 @@ void form_step(struct form *form, enum naming_verb verb, const struct naming_ite
     bytes[0] = (unsigned char)verb;
     naming_item_encode(item, bytes + 1);
     h2o_vector_reserve(form->pool, &form->steps, form->steps.size + 1);
-    const bool needs_room = verb == NAMING_SET || verb == NAMING_ADD || verb == NAMING_DEFINE;
+    const bool needs_room =
+        verb == NAMING_SET || verb == NAMING_ADD || verb == NAMING_DEFINE || verb == NAMING_PROBE;
     form->steps.entries[form->steps.size++] =
         (struct kv_change){.type = needs_room ? KV_CHANGE_PUT : KV_CHANGE_DELETE,
                            .key = {(char *)bytes, 1},
@@ -91,9 +92,7 @@ const char *form_output(struct form *form, const char *text)
 {
     const size_t whole = strlen(text), n = strnlen(text, FORM_OUTPUT_BYTES_MAX);
     char *copy = h2o_strdup(form->pool, text, n).base;
-    for (size_t at = utf8_prefix(copy, n); at < n; at += utf8_prefix(copy + at, n - at)) {
-        copy[at] = '?';
-    }
+    utf8_repair(copy, n);
     return n == whole ? copy
                       : form_print(form, "%s ... (captured %zu of %zu bytes)", copy, n, whole);
 }

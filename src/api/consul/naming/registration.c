@@ -1,6 +1,7 @@
 /* See registration.h. */
 #include "api/consul/naming/registration.h"
 
+#include "api/consul/naming/probed_check.h"
 #include "api/consul/naming/render.h"
 
 #include <ctype.h>
@@ -165,32 +166,40 @@ static void agent_add(struct form *form, const char *agent)
     form_step(form, NAMING_ADD, &node);
 }
 
-static struct naming_item ttl_check_read(struct form *form, json_t *object, const char *agent)
+static struct naming_item agent_check_read(struct form *form, json_t *object, const char *agent,
+                                           const struct http_server_options *options)
 {
-    static const char *const active[] = {"HTTP",      "TCP",          "UDP",        "GRPC",
-                                         "H2PING",    "Args",         "ScriptArgs", "Script",
-                                         "AliasNode", "AliasService", "OSService"};
+    static const char *const others[] = {"UDP",    "H2PING",    "Args",         "ScriptArgs",
+                                         "Script", "AliasNode", "AliasService", "OSService"};
     form_only(form, object, check_members);
-    for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++) {
-        if (form_has(object, active[i])) {
-            form_fail(form, 400,
-                      "Invalid check: %s checks are not supported, because this server runs no "
-                      "checks itself. Use a TTL check",
-                      active[i]);
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        if (form_has(object, others[i])) {
+            form_fail(
+                form, 400,
+                "Invalid check: %s checks are not supported. Use a TTL check, or HTTP, TCP or GRPC",
+                others[i]);
         }
     }
     struct naming_item check = check_read(form, object, agent);
+    check.deregister_ms = form_duration_ms(form, object, "DeregisterCriticalServiceAfter");
+    if (probed_check_read(form, object, options, &check)) {
+        return check;
+    }
     check.type = "ttl";
     check.ttl_ms = form_duration_ms(form, object, "TTL");
-    check.deregister_ms = form_duration_ms(form, object, "DeregisterCriticalServiceAfter");
     if (check.ttl_ms == 0) {
         form_fail(form, 400, "Invalid check: TTL must be > 0 for TTL checks");
     }
     return check;
 }
 
+static void agent_check_add(struct form *form, const struct naming_item *check)
+{
+    form_step(form, (check->flags & NAMING_PROBED) != 0 ? NAMING_PROBE : NAMING_DEFINE, check);
+}
+
 void registration_of_service(struct form *form, json_t *body, const char *agent,
-                             bool replaces_checks)
+                             const struct http_server_options *options, bool replaces_checks)
 {
     form_only(form, body, service_members);
     form_only(form, form_member(form, body, "Weights", JSON_OBJECT), weight_members);
@@ -218,24 +227,25 @@ void registration_of_service(struct form *form, json_t *body, const char *agent,
         form_step(form, NAMING_TRIM, &kept);
     }
     for (size_t i = 0; i < n; i++) {
-        struct naming_item check = ttl_check_read(form, objects[i], agent);
+        struct naming_item check = agent_check_read(form, objects[i], agent, options);
         check.id = ids[i];
         check.name =
             *check.name != '\0' ? check.name : form_print(form, "Service '%s' check", name);
         check.service = service.id;
-        form_step(form, NAMING_DEFINE, &check);
+        agent_check_add(form, &check);
     }
 }
 
-void registration_of_check(struct form *form, json_t *body, const char *agent)
+void registration_of_check(struct form *form, json_t *body, const char *agent,
+                           const struct http_server_options *options)
 {
     if (*form_text(form, body, "Name", "") == '\0') {
         form_fail(form, 400, "Missing check name");
     }
-    struct naming_item check = ttl_check_read(form, body, agent);
+    struct naming_item check = agent_check_read(form, body, agent, options);
     check.id = form_text(form, body, "ID", check.id);
     agent_add(form, agent);
-    form_step(form, NAMING_DEFINE, &check);
+    agent_check_add(form, &check);
 }
 
 void registration_of_maintenance(struct form *form, const char *agent, const char *service,

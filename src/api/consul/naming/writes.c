@@ -90,6 +90,9 @@ static void refusal_explain(struct form *form, size_t step, enum naming_refusal 
         form_fail(form, 500, "The services of the node change too often: try again");
         break;
     default:
+        if (form_step_verb(form, step) == NAMING_PROBE && *item.node != '\0') {
+            form_fail(form, 501, "HTTP, TCP and gRPC checks need version 0.3 on all members");
+        }
         form_fail(form, 400, "Invalid registration");
     }
 }
@@ -186,6 +189,32 @@ static void timer_renewed(struct request *request, const struct replica_operatio
     }
 }
 
+/* If the client's node lacks the check, the heartbeat is for the only TTL check with that id. */
+static void heartbeat_direct(struct form *form, const struct naming_catalog *catalog)
+{
+    struct naming_item report = form_step_item(form, 0);
+    if (naming_find(catalog, NAMING_CHECKS, report.node, report.id) != NULL) {
+        return;
+    }
+    const struct naming_item *found = NULL;
+    struct naming_cursor cursor;
+    naming_seek(catalog, NAMING_CHECKS_BY_ID, report.id, NULL, &cursor);
+    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
+        if (check->ttl_ms != 0 && found != NULL) {
+            form_fail(form, 404,
+                      "Unknown check ID \"%s\" on node %s, and several other nodes have one",
+                      report.id, report.node);
+            return;
+        }
+        found = check->ttl_ms != 0 ? check : found;
+    }
+    if (found != NULL) {
+        report.node = found->node;
+        form->steps.size = 0;
+        form_step(form, NAMING_REPORT, &report);
+    }
+}
+
 static void heartbeat_take(struct request *request, const struct naming_catalog *catalog)
 {
     struct writing *writing = request->own;
@@ -240,9 +269,14 @@ static bool writing_may(struct request *request, const struct naming_catalog *ca
 
 static void writing_begin(struct request *request)
 {
-    const struct form *form = &((struct writing *)request->own)->form;
+    struct writing *writing = request->own;
+    struct form *form = &writing->form;
     struct naming_catalog catalog;
     naming_registry_read(request->loop->server->options.naming, &catalog);
+    /* A node that lags may lack the client's own check. */
+    if (writing->is_current && form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT) {
+        heartbeat_direct(form, &catalog);
+    }
     if (writing_may(request, &catalog)) {
         if (form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT) {
             heartbeat_take(request, &catalog);
