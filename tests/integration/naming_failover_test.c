@@ -1,10 +1,12 @@
-/* Services, their timers and their sessions outlast what happens to a cluster. The cases are one story. */
+/* Services, their checks, timers and sessions outlast what happens to a cluster. The cases are one story. */
 #include "lib/naming.h"
+#include "lib/port.h"
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +15,7 @@
 #define KEPT  "/v1/health/service/kept"
 
 static char *kept; /* The answer that must never change */
+static int target; /* Of its TCP check. It accepts nothing, but its queue is long enough */
 
 /* On a busy machine a leader may fall at any time. */
 static void put_until_done(const char *path, const char *body)
@@ -36,16 +39,47 @@ static void only_the_kept_one_stays(void)
     WAIT_UNTIL(strcmp(naming_pick(KEPT "?stale", ""), kept) == 0);
 }
 
+static void the_leader_runs_the_check(void)
+{
+    static const char passes[] = "tierkv_check_runs_total{result=\"passing\"}";
+    WAIT_UNTIL(http_metric(cluster_address(consul_cluster, cluster_wait_leader(consul_cluster)),
+                           passes) > 0);
+}
+
+static void kept_register(void)
+{
+    char body[256];
+    const uint16_t port = port_free();
+    const struct sockaddr_in name = {
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    target = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(target, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
+    assert_int_equal(bind(target, (const struct sockaddr *)&name, sizeof(name)), 0);
+    assert_int_equal(listen(target, 4096), 0);
+    snprintf(body, sizeof(body),
+             "{\"Name\":\"kept\",\"Checks\":[{\"CheckID\":\"service:kept\",\"TTL\":\"1h\","
+             "\"Status\":\"passing\"},{\"TCP\":\"127.0.0.1:%u\",\"Interval\":\"1s\","
+             "\"Timeout\":\"2m\"}]}",
+             port);
+    put_until_done("/v1/agent/service/register", body);
+}
+
+static void member_is(size_t node, const char *health)
+{
+    char path[32];
+    snprintf(path, sizeof(path), "/v1/health/node/n%zu", node);
+    WAIT_UNTIL(strcmp(naming_pick(path, "Status"), health) == 0);
+}
+
 static int start(void **state)
 {
     static const char *const flags[] = {"--log-cache-bytes=1MiB", "--log-retained-bytes=0",
                                         "--flush-interval=50ms", "--election-timeout=500ms", NULL};
     consul_cluster = cluster_start(NODES, flags);
-    put_until_done("/v1/agent/service/register",
-                   "{\"Name\":\"kept\",\"Check\":{\"TTL\":\"1h\",\"Status\":\"passing\"}}");
+    kept_register();
     put_until_done("/v1/session/create", "{\"Name\":\"bound\",\"Checks\":[\"service:kept\"]}");
     const char *answer;
-    WAIT_UNTIL(strstr(answer = naming_pick(KEPT, ""), "passing") != NULL);
+    WAIT_UNTIL(strstr(answer = naming_pick(KEPT, ""), "Success") != NULL);
     kept = strdup(answer);
     return temp_folder_set_up(state);
 }
@@ -53,6 +87,7 @@ static int start(void **state)
 static int stop(void **state)
 {
     free(kept);
+    close(target);
     cluster_teardown(state);
     return temp_folder_tear_down(state);
 }
@@ -63,7 +98,15 @@ static void a_new_leader_goes_on_with_the_timers(void **state)
     consul_node = (leader + 1) % NODES;
     doomed_register();
     cluster_node_kill(consul_cluster, leader);
+    the_leader_runs_the_check();
     only_the_kept_one_stays();
+}
+
+static void the_member_that_is_down_shows_as_down(void **state)
+{
+    member_is((consul_node + NODES - 1) % NODES, "critical");
+    WAIT_UNTIL(strlen(naming_pick("/v1/health/service/consul?passing", "Node.Node")) == 5);
+    WAIT_UNTIL(strchr(naming_pick("/v1/agent/members", "Status"), '4') != NULL);
 }
 
 static void a_state_transfer_brings_the_catalog(void **state)
@@ -78,6 +121,7 @@ static void a_state_transfer_brings_the_catalog(void **state)
     cluster_node_start(consul_cluster, away);
     cluster_wait_logged(consul_cluster, away, "it continues the state that was received", 1);
     consul_node = away;
+    member_is(away, "passing");
     only_the_kept_one_stays();
 }
 
@@ -86,6 +130,7 @@ static void all_nodes_are_killed(void **state)
     doomed_register();
     cluster_kill(consul_cluster);
     cluster_restart(consul_cluster);
+    the_leader_runs_the_check();
     only_the_kept_one_stays();
     cluster_expect_agreement(consul_cluster);
 }
@@ -106,6 +151,7 @@ static void a_backup_has_the_catalog(void **state)
     consul_cluster = cluster_new(1, (const char *const[]){flag, NULL});
     consul_node = 0;
     cluster_node_run(consul_cluster, 0);
+    the_leader_runs_the_check();
     only_the_kept_one_stays();
     WAIT_UNTIL(strcmp(naming_pick("/v1/catalog/service/consul", "Node"), "n0") == 0);
     assert_non_null(strstr(naming_pick("/v1/session/list", "Name"), "bound"));
@@ -135,6 +181,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_leader_goes_on_with_the_timers),
+        cmocka_unit_test(the_member_that_is_down_shows_as_down),
         cmocka_unit_test(a_state_transfer_brings_the_catalog),
         cmocka_unit_test(all_nodes_are_killed),
         cmocka_unit_test(a_backup_has_the_catalog),

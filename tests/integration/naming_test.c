@@ -182,6 +182,20 @@ static void heartbeats_come_by_get_too_but_not_from_web_pages(void **state)
     EXPECT_PICK("/v1/agent/checks", "service:web.Output", "a b");
 }
 
+static void a_heartbeat_from_elsewhere_finds_the_only_check_with_its_id(void **state)
+{
+    naming_register("{'Name':'web','Check':{'TTL':'2m'}}");
+    naming_client = "127.0.0.3";
+    naming_put(CHECK "pass/service:web", "");
+    naming_put(CHECK "pass/service:web", "");
+    EXPECT_PICK(HEALTH "?passing", "Node.Node", "127.0.0.1");
+    naming_client = "127.0.0.2";
+    naming_register("{'Name':'web','Check':{'TTL':'2m'}}");
+    naming_client = "127.0.0.3";
+    naming_put_gets(CHECK "warn/service:web", "", 404, "several other nodes have one");
+    EXPECT_PICK(HEALTH, "Checks.Status", "passing critical");
+}
+
 static void heartbeats_that_change_no_status_are_not_logged(void **state)
 {
     naming_register("{'Name':'web'," PASSING ",'Checks':[{'TTL':'2m'}]}");
@@ -318,6 +332,7 @@ int main(void)
         CLEARED(refusals_name_their_cause_and_change_nothing),
         CLEARED(services_are_neither_keys_nor_leases),
         CLEARED(heartbeats_come_by_get_too_but_not_from_web_pages),
+        CLEARED(a_heartbeat_from_elsewhere_finds_the_only_check_with_its_id),
         CLEARED(heartbeats_that_change_no_status_are_not_logged),
         CLEARED(only_the_silent_service_goes),
         CLEARED(a_query_wakes_only_for_what_it_asked),

@@ -93,6 +93,25 @@ static void one_failed_check_ends_its_sessions_with_all_their_checks(void **stat
     assert_non_null(naming_find_lease(&txn.catalog, 2));
 }
 
+#define PROBED .kind = NAMING_CHECK, .id = "c", .service = "s", .flags = NAMING_PROBED
+
+static void a_result_counts_only_for_the_definition_that_was_run(void **state)
+{
+    STEP(ACCEPTED, PROBE, PROBED, .details = "1");
+    const uint64_t first = check()->modified;
+    STEP(ACCEPTED, RESULT, PROBED, .modified = first, .status = NAMING_WARNING, .output = "slow");
+    STEP(ACCEPTED, PROBE, PROBED, .details = "1");
+    assert_string_equal(check()->output, "slow");
+    const uint64_t second = check()->modified;
+    STEP(ACCEPTED, PROBE, PROBED, .details = "2");
+    STEP(ACCEPTED, RESULT, PROBED, .modified = second, .status = NAMING_CRITICAL, .output = "late");
+    assert_int_equal(check()->status, NAMING_WARNING);
+    assert_string_equal(check()->output, "");
+    STEP(ACCEPTED, REMOVE, PROBED);
+    STEP(ACCEPTED, RESULT, PROBED, .modified = second);
+    assert_null(check());
+}
+
 static void a_service_has_a_limited_number_of_checks(void **state)
 {
     for (int i = 1; i < NAMING_CHECKS_MAX; i++) {
@@ -132,6 +151,7 @@ int main(void)
         WITH_SERVICE(a_timer_that_ends_after_a_heartbeat_does_nothing),
         WITH_SERVICE(failing_again_does_not_put_off_the_end),
         WITH_SERVICE(one_failed_check_ends_its_sessions_with_all_their_checks),
+        WITH_SERVICE(a_result_counts_only_for_the_definition_that_was_run),
         WITH_SERVICE(a_service_has_a_limited_number_of_checks),
         WITH_SERVICE(a_full_catalog_still_takes_heartbeats),
         WITH_SERVICE(a_limit_refuses_changes_of_services_that_it_does_not_list),

@@ -193,6 +193,22 @@ static void engine_open(size_t i)
     assert_int_equal(state_open(engines[i], &states[i]), 0);
 }
 
+/* A member of release 0.2 refuses the same entry. */
+static void probed_checks_wait_for_the_cluster_version(void)
+{
+    const struct naming_item node = {.kind = NAMING_NODE, .node = "probed"};
+    unsigned char bytes[128] = {NAMING_PROBE};
+    naming_item_encode(&node, bytes + 1);
+    const struct command_op step = {.type = COMMAND_OP_PUT,
+                                    .key = bytes,
+                                    .key_len = 1,
+                                    .value = bytes + 1,
+                                    .value_len = naming_item_size(&node)};
+    assert_int_equal(ops_apply(COMMAND_NAMING, &step, 1), STATE_REFUSED);
+    id_apply(COMMAND_CLUSTER_VERSION, 2);
+    assert_int_equal(ops_apply(COMMAND_NAMING, &step, 1), 0);
+}
+
 static void rows_timers_and_topics_follow_every_change(void **state)
 {
     unsigned char bytes[2][128];
@@ -221,6 +237,7 @@ static void rows_timers_and_topics_follow_every_change(void **state)
         }
     }
     assert_in_range(accepted, rounds / 5, rounds - rounds / 5);
+    probed_checks_wait_for_the_cluster_version();
     naming_catalog_free(&catalog);
     for (size_t i = 0; i < 2; i++) {
         state_close(states[i]);
