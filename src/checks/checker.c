@@ -21,7 +21,7 @@
 #define MEMBERS_MS   500
 /* After a refusal, which costs a log entry. */
 #define MEMBERS_AGAIN_MS 60000
-#define DOWN_MS_MIN      5000
+#define DOWN_MS_MIN      10000
 #define DOWN_TIMEOUTS    5
 #define EVENTS_MAX       256
 
