@@ -147,6 +147,22 @@ static void sample_applied(struct tiers *tiers, uint64_t hash, const struct tier
     engine_sample(tiers, hash, record->charge, kind);
 }
 
+/* A version that is not durable is in hot. */
+static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers_record *by,
+                          uint64_t revision)
+{
+    const struct tiers_record *old = NULL;
+    struct tiers_position durable;
+    tiers_position_durable(tiers, &durable);
+    const bool is_held = revision > durable.revision &&
+                         hot_peek(tiers->hot, hash, TIERS_SPACE_USER, tiers_record_key(by),
+                                  by->key_len, &old) != HOT_MISS;
+    tiers->replaced.call(tiers->replaced.context, by, revision, is_held ? old : NULL);
+    if (is_held) {
+        tiers_record_release(old);
+    }
+}
+
 /* Makes `record` the current version of its key and releases it. NULL: there was no memory for
  * it. */
 static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record *record,
@@ -154,6 +170,10 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
 {
     if (record == NULL) {
         return TIERS_NO_MEMORY;
+    }
+    if (old->exists && old->meta.mod_revision - 1 < tiers->replaced.revision_max &&
+        record->space == TIERS_SPACE_USER) {
+        replaced_tell(tiers, hash, record, old->meta.mod_revision);
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
     uint64_t now_ms = dirty_active_opened_ms(tiers->dirty) == 0 ? engine_now_ms(tiers) : 0;
@@ -350,6 +370,14 @@ void tiers_apply_observe(struct tiers *tiers,
 {
     tiers->changed = changed;
     tiers->changed_context = context;
+}
+
+void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
+                                  tiers_replaced replaced, void *context)
+{
+    tiers->replaced.revision_max = revision_max;
+    tiers->replaced.call = replaced;
+    tiers->replaced.context = context;
 }
 
 int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,

@@ -23,6 +23,7 @@
 #include "placement/shadows.h"
 #include "profiler/sampler.h"
 #include "reader/residency.h"
+#include "tiers/replaced.h"
 #include "tiers/tiers.h"
 #include "warm/warm.h"
 
@@ -123,6 +124,11 @@ struct tiers {
     /* See tiers_apply_observe. NULL: nobody observes */
     void (*changed)(void *context, const struct tiers_record *record);
     void *changed_context;
+    struct { /* See tiers_apply_observe_replaced */
+        uint64_t revision_max;
+        tiers_replaced call;
+        void *context;
+    } replaced;
 
     _Atomic uint64_t deletion; /* See tiers_revision_deleted */
     _Atomic uint64_t revision; /* Of `applied`, for readers without the mutex */

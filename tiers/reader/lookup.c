@@ -265,8 +265,10 @@ int reader_lookup(struct tiers_reader *reader, struct query *query, bool may_wai
                   const struct tiers_record **ret_record, struct warm_item *ret_item,
                   enum stage *ret_stage)
 {
-    enum hot_found found = hot_get(reader->tiers->hot, query->hash, query->space, query->key,
-                                   query->key_len, ret_record, &query->ticket);
+    enum hot_found found = query->skips_hot
+                               ? HOT_MISS
+                               : hot_get(reader->tiers->hot, query->hash, query->space, query->key,
+                                         query->key_len, ret_record, &query->ticket);
     if (found == HOT_HIT) {
         hot_answered(reader, query->hash, *ret_record);
         return 0;

@@ -15,6 +15,7 @@ struct query {
     size_t key_len;
     uint64_t hash;
     uint64_t ticket; /* From the miss in hot: see hot_admit */
+    bool skips_hot;  /* Only for a quiet reader */
 };
 
 /* What an operation waits for: a look-up in the warm tier, cold_segment_prepare, or the cold disk. */

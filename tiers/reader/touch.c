@@ -31,6 +31,31 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
     return status;
 }
 
+int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                              size_t key_len, struct tiers_read *read,
+                              const struct tiers_record **ret_record)
+{
+    if (!engine_key_valid(space, key, key_len)) {
+        return TIERS_INVALID;
+    }
+    struct query query = {.space = space,
+                          .key = key,
+                          .key_len = key_len,
+                          .hash = record_key_hash(space, key, key_len),
+                          .skips_hot = true};
+    struct warm_item item;
+    enum stage stage = STAGE_WARM;
+    const bool was_quiet = reader->quiet;
+    reader->quiet = true;
+    int status = reader_lookup(reader, &query, false, ret_record, &item, &stage);
+    if (status == TIERS_PENDING) {
+        status = reader_operation_begin(reader, &query, stage == STAGE_COLD ? &item : NULL, false,
+                                        read, ret_record);
+    }
+    reader->quiet = was_quiet;
+    return status;
+}
+
 static void touch_done(struct tiers_read *read, int status, const struct tiers_record *record)
 {
     (void)read;

@@ -1,0 +1,35 @@
+/* For a caller that keeps earlier versions of keys: gets it a version that the applier replaces or deletes,
+ * without a read on the applier's thread.
+ *
+ * A version that is not durable yet is handed over at once. Any other one stays in the warm or the cold tier
+ * until its successor is flushed. So the caller holds that flush back (tiers_flush_limit), and reads the
+ * version with tiers_reader_peek_durable on a thread of its own. */
+#ifndef TIERS_REPLACED_H
+#define TIERS_REPLACED_H
+
+#include "tiers/tiers.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* `by` is the new version or the tombstone; `revision` that of the replaced version. `record` is that version
+ * if it is not durable, else NULL. Both records are borrowed. */
+typedef void (*tiers_replaced)(void *context, const struct tiers_record *by, uint64_t revision,
+                               const struct tiers_record *record);
+
+/* An applier function. `replaced` is called inside each later change of a user key whose version is of
+ * `revision_max` or earlier. With 0 it is never called. */
+void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
+                                  tiers_replaced replaced, void *context);
+
+/* As tiers_reader_peek, but finds the version that would survive a crash now. */
+int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                              size_t key_len, struct tiers_read *read,
+                              const struct tiers_record **ret_record);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
