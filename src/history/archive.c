@@ -18,8 +18,6 @@
 
 #define VOLUME_BYTES_MAX (64u << 20)
 #define VOLUME_BYTES_MIN (64u << 10)
-/* The limits hold to about an eighth, since whole volumes go. */
-#define PARTS 8
 /* Finished volumes whose files stay open. */
 #define OPEN_MAX 64
 
@@ -158,7 +156,7 @@ static int newest_open(struct archive *archive, const uint64_t *numbers, size_t 
 int archive_open(struct archive *archive, const struct archive_options *options)
 {
     *archive = (struct archive){.options = *options, .writer.volume.fd = -1};
-    uint64_t volume_bytes = options->bytes_max / PARTS;
+    uint64_t volume_bytes = options->bytes_max / ARCHIVE_PARTS;
     volume_bytes = volume_bytes < VOLUME_BYTES_MIN   ? VOLUME_BYTES_MIN
                    : volume_bytes > VOLUME_BYTES_MAX ? VOLUME_BYTES_MAX
                                                      : volume_bytes;
@@ -224,7 +222,7 @@ uint64_t archive_begin(const struct archive *archive)
                                   : archive->writer.volume.tree.revision;
 }
 
-static int volume_finish(struct archive *archive)
+int archive_finish(struct archive *archive)
 {
     struct volume finished;
     int error = writer_finish(&archive->writer, &finished);
@@ -235,6 +233,18 @@ static int volume_finish(struct archive *archive)
            archive->writer.place.index); /* The next one follows without a gap */
     error = volume_add(archive, &finished);
     return error == 0 ? writer_begin(&archive->writer, finished.number + 1) : error;
+}
+
+static int entry_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
+                     const void *outcome, size_t outcome_bytes)
+{
+    int error = writer_add(&archive->writer, index, entry, outcome, outcome_bytes);
+    return error == 0 && writer_is_full(&archive->writer) ? archive_finish(archive) : error;
+}
+
+int archive_add_puts(struct archive *archive, const struct log_entry *entry)
+{
+    return entry_add(archive, archive->writer.place.index + 1, entry, NULL, 0);
 }
 
 int archive_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
@@ -248,8 +258,7 @@ int archive_add(struct archive *archive, uint64_t index, const struct log_entry 
         outcome = archive->derived.bytes;
         outcome_bytes = archive->derived.n;
     }
-    int error = writer_add(&archive->writer, index, entry, outcome, outcome_bytes);
-    return error == 0 && writer_is_full(&archive->writer) ? volume_finish(archive) : error;
+    return entry_add(archive, index, entry, outcome, outcome_bytes);
 }
 
 int archive_sync(struct archive *archive)
@@ -258,7 +267,7 @@ int archive_sync(struct archive *archive)
 }
 
 /* Writes come first: the history leaves a little more than they need. */
-static bool disk_is_short(const struct archive *archive)
+bool archive_disk_is_short(const struct archive *archive)
 {
     struct statvfs fs;
     uint64_t least = archive->options.free_bytes_min;
@@ -269,32 +278,27 @@ static bool disk_is_short(const struct archive *archive)
     return disk_free_bytes(&fs) < least + (part < least ? part : least);
 }
 
-int archive_trim(struct archive *archive, uint64_t now_ms)
+bool archive_is_aged(const struct archive *archive, uint64_t now_ms)
 {
-    const struct archive_options *options = &archive->options;
-    const struct writer *writer = &archive->writer;
-    uint64_t oldest = now_ms > options->age_ms_max ? now_ms - options->age_ms_max : 0;
-    uint64_t begun = writer->volume.first_ms;
-    /* A quiet cluster does not fill a volume for long. */
-    if (begun != 0 && begun < now_ms && now_ms - begun > options->age_ms_max / PARTS) {
-        int error = volume_finish(archive);
-        if (error != 0) {
-            return error;
-        }
-    }
-    uint64_t bytes = writer->volume.entries_end;
-    size_t kept = 0;
-    while (kept < archive->n_volumes) {
-        const struct volume *volume = &archive->volumes[archive->n_volumes - 1 - kept];
-        if (bytes + volume->bytes > options->bytes_max || volume->last_ms < oldest) {
+    const uint64_t begun = archive->writer.volume.first_ms;
+    return begun != 0 && begun < now_ms &&
+           now_ms - begun > archive->options.age_ms_max / ARCHIVE_PARTS;
+}
+
+size_t archive_surplus(const struct archive *archive, uint64_t oldest_ms, uint64_t other_bytes)
+{
+    uint64_t bytes = other_bytes + archive->writer.volume.entries_end;
+    size_t n = archive->n_volumes;
+    for (; n > 0; n--) {
+        bytes += archive->volumes[n - 1].bytes;
+        if (bytes > archive->options.bytes_max || archive->volumes[n - 1].last_ms < oldest_ms) {
             break;
         }
-        bytes += volume->bytes;
-        kept++;
     }
-    int error = volumes_remove(archive, archive->n_volumes - kept);
-    if (error == 0 && disk_is_short(archive)) { /* One at a time: it may be short for a moment */
-        error = archive->n_volumes > 0 ? volumes_remove(archive, 1) : -ENOSPC;
-    }
-    return error;
+    return n;
+}
+
+int archive_remove_oldest(struct archive *archive)
+{
+    return volumes_remove(archive, 1);
 }

@@ -9,6 +9,9 @@
 
 #include "history/writer.h"
 
+/* The limits hold to about this part, since whole volumes go. */
+#define ARCHIVE_PARTS 8
+
 struct archive_options {
     const char *directory; /* Made if it is missing */
     uint64_t bytes_max;
@@ -37,10 +40,19 @@ int archive_restart(struct archive *archive, const struct history_place *place);
 /* `outcome` NULL: it was lost. -ENODATA: the entry needs one. */
 int archive_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
                 const void *outcome, size_t outcome_bytes);
+/* Adds the next entry, which has puts alone, without an outcome. */
+int archive_add_puts(struct archive *archive, const struct log_entry *entry);
 int archive_sync(struct archive *archive);
-/* Removes volumes beyond the limits, and one if the disk is short of space. -ENOSPC: there is none,
- * and it is short. */
-int archive_trim(struct archive *archive, uint64_t now_ms);
+/* Finishes the volume that is being written, and begins another one. */
+int archive_finish(struct archive *archive);
+/* Removes the oldest finished volume. */
+int archive_remove_oldest(struct archive *archive);
+
+/* Whether the volume that is being written should be finished: a quiet cluster does not fill it for long. */
+bool archive_is_aged(const struct archive *archive, uint64_t now_ms);
+/* How many finished volumes end before that time, or exceed the limit together with other bytes. */
+size_t archive_surplus(const struct archive *archive, uint64_t oldest_ms, uint64_t other_bytes);
+bool archive_disk_is_short(const struct archive *archive);
 
 /* Of all its files. */
 uint64_t archive_bytes(const struct archive *archive);
@@ -53,6 +65,8 @@ struct archive_change {
     const void *key;
     size_t key_len;
     uint64_t revision;
+    uint64_t
+        until; /* Of a version on a shelf: it was current at least before this revision. Else UINT64_MAX */
     struct entry_change entry;
 };
 

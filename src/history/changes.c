@@ -1,7 +1,7 @@
 /* See changes.h. Runs on the history's thread. */
 #include "common/key.h"
-#include "history/archive.h"
 #include "history/history.h"
+#include "history/past.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -139,8 +139,7 @@ static void changes_cut(struct history_changes *changes, size_t n)
     }
 }
 
-static int previous_find(struct archive *archive, struct history_changes *changes,
-                         size_t held_bytes)
+static int previous_find(struct past *past, struct history_changes *changes, size_t held_bytes)
 {
     size_t bytes = 0;
     int error = 0;
@@ -151,8 +150,8 @@ static int previous_find(struct archive *archive, struct history_changes *change
             changes_cut(changes, i);
         } else if (bytes < PREVIOUS_BYTES_MAX &&
                    (change->deleted || change->created != change->revision)) {
-            error = archive_versions(archive, change->key, change->key_len, change->revision,
-                                     previous_take, &change->previous);
+            error = past_versions(past, change->key, change->key_len, change->revision, false,
+                                  previous_take, &change->previous);
             bytes += change->previous != NULL ? bytes_of(change->previous) : 0;
             if (!may_hold(changes, held_bytes + bytes)) {
                 previous_drop(change);
@@ -168,7 +167,7 @@ static int existence_take(void *context, const struct archive_change *found)
     return 1;
 }
 
-static int existence_find(struct archive *archive, struct history_changes *changes)
+static int existence_find(struct past *past, struct history_changes *changes)
 {
     int error = 0;
     for (size_t i = 0; i < changes->n && error == 0; i++) {
@@ -178,33 +177,32 @@ static int existence_find(struct archive *archive, struct history_changes *chang
         if (change->is_repeated &&
             (is_made || change->deleted)) { /* A look-up reads another entry */
             change->existed = change->deleted && changes->oldest > 1;
-            error = archive_versions(archive, change->key, change->key_len, change->revision,
-                                     existence_take, &change->existed);
+            error = past_versions(past, change->key, change->key_len, change->revision, false,
+                                  existence_take, &change->existed);
         }
     }
     return error;
 }
 
-int history_changes_find(struct archive *archive, struct history_changes *changes,
-                         uint64_t revision)
+int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision)
 {
     struct search search = {.changes = changes, .revision = revision};
     changes->upto = changes->after;
-    changes->oldest = archive_begin(archive) + 1;
+    changes->oldest = archive_begin(&past->archive) + 1;
     if (changes->after + 1 < changes->oldest) {
         return 0;
     }
     changes->upto = revision;
-    int error = archive_changes(archive, changes->from, changes->from_len, changes->to,
+    int error = archive_changes(&past->archive, changes->from, changes->from_len, changes->to,
                                 changes->to_len, changes->after, change_add, &search);
     if (changes->n > 1) {
         qsort(changes->changes, changes->n, sizeof(*changes->changes), changes_compare);
     }
     if (error == 0 && changes->with_previous && changes->lacked_bytes == 0) {
-        error = previous_find(archive, changes, search.bytes);
+        error = previous_find(past, changes, search.bytes);
     }
     if (error == 0 && changes->with_existence) {
-        error = existence_find(archive, changes);
+        error = existence_find(past, changes);
     }
     if (changes->lacked_bytes != 0) {
         history_changes_free(changes);

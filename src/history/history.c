@@ -1,10 +1,14 @@
-/* See history.h. The thread takes turns: it answers queries, and reads pieces of the log. */
+/* See history.h. The thread takes turns: it answers queries, and reads pieces of the log.
+ *
+ * A replaced version is either in the archive, or the applier reports it: if it is not later than the horizon. So before
+ * a volume goes, the thread raises the horizon, and adds all entries that were applied under the old one. */
 #include "history/history.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "history/archive.h"
 #include "history/outcome_queue.h"
+#include "history/past.h"
+#include "history/replaced.h"
 #include "log/reader.h"
 
 #include <assert.h>
@@ -41,6 +45,8 @@ struct history {
     _Atomic uint64_t bytes, oldest; /* See history_status */
     _Atomic uint64_t unsynced_told; /* `unsynced` for history_needs */
     atomic_bool failing;
+    _Atomic uint64_t horizon, applying; /* See history_horizon */
+    _Atomic uint64_t progress, n_replaced_lost;
 
     pthread_mutex_t mutex; /* For the following */
     pthread_cond_t changed;
@@ -49,24 +55,27 @@ struct history {
     struct news told;
     struct outcome_queue outcomes;
     bool outcomes_lost; /* There were too many: the history begins anew */
+    struct replaced_list replaced;
     struct history_query *first, **end;
 
     /* Only for the thread */
-    struct archive archive;
+    struct past past;
     struct log_reader *reader;
     struct news news; /* The one being read */
     bool lost;        /* Outcomes are missing: the history must begin anew */
     uint64_t unsynced,
         unsynced_ms; /* First entry with an outcome that is not durable here; 0: none */
     int trouble;     /* The archive is closed; open_at_ms: until then */
-    uint64_t open_at_ms, trim_at_ms;
+    uint64_t open_at_ms, trim_at_ms, warn_at_ms;
+    uint64_t agreed;            /* The horizon of all entries that the archive has yet to get */
+    uint64_t raised, raised_at; /* A higher one, which holds after that entry; 0: none */
 };
 
 /* ---- The archive ---- */
 
 static void files_close(struct history *history)
 {
-    archive_close(&history->archive);
+    past_close(&history->past);
     log_reader_close(history->reader);
     history->reader = NULL;
     history->news = (struct news){0};
@@ -86,11 +95,11 @@ static void unsynced_tell(struct history *history)
 static void settle(struct history *history, int error)
 {
     if (error == 0) {
-        atomic_store(&history->durable, history->archive.writer.synced);
-        atomic_store(&history->bytes, archive_bytes(&history->archive));
-        atomic_store(&history->oldest, archive_begin(&history->archive) + 1);
+        atomic_store(&history->durable, history->past.archive.writer.synced);
+        atomic_store(&history->bytes, past_bytes(&history->past));
+        atomic_store(&history->oldest, archive_begin(&history->past.archive) + 1);
         atomic_store(&history->failing, false);
-        if (history->archive.writer.synced >= history->archive.writer.place.index) {
+        if (history->past.archive.writer.synced >= history->past.archive.writer.place.index) {
             history->unsynced = 0;
         }
         unsynced_tell(history);
@@ -116,15 +125,44 @@ static void settle(struct history *history, int error)
 /* Forgets everything. The log's owner will then say where to begin. */
 static int start_over(struct history *history)
 {
-    return archive_restart(&history->archive, &(struct history_place){0});
+    return past_restart(&history->past, &(struct history_place){0});
+}
+
+static uint64_t wall_clock_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000;
+}
+
+static void horizon_raise(struct history *history, uint64_t revision)
+{
+    uint64_t horizon = atomic_load(&history->horizon);
+    while (horizon < revision &&
+           !atomic_compare_exchange_weak(&history->horizon, &horizon, revision)) {
+    }
+}
+
+static bool raise_is_agreed(const struct history *history)
+{
+    return history->raised != 0 && history->past.archive.writer.place.index >= history->raised_at;
 }
 
 static int trim(struct history *history)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
+    uint64_t wanted = 0;
+    if (raise_is_agreed(history)) {
+        history->agreed = history->raised;
+        history->raised = 0;
+    }
     history->trim_at_ms = clock_now_ms() + TRIM_MS;
-    return archive_trim(&history->archive, (uint64_t)now.tv_sec * 1000);
+    const int error = past_trim(&history->past, wall_clock_ms(), history->agreed, &wanted);
+    horizon_raise(history, wanted != 0 ? wanted : archive_begin(&history->past.archive));
+    if (wanted != 0 && history->raised == 0) {
+        history->raised = wanted;
+        history->raised_at = atomic_load(&history->applying);
+    }
+    return error;
 }
 
 static void files_open(struct history *history)
@@ -135,9 +173,9 @@ static void files_open(struct history *history)
                                                     .age_ms_max = options->age_ms_max,
                                                     .free_bytes_min = options->free_bytes_min,
                                                     .command_type = options->command_type};
-    const struct history_place *place = &history->archive.writer.place;
+    const struct history_place *place = &history->past.archive.writer.place;
     history->news = (struct news){0}; /* Told while the archive was closed */
-    int error = archive_open(&history->archive, &archive_options);
+    int error = past_open(&history->past, &archive_options);
     if (error == 0) {
         error = log_reader_open(options->log_directory, &history->reader);
     }
@@ -145,6 +183,9 @@ static void files_open(struct history *history)
         place->cluster_id_before != options->cluster_id &&
         place->cluster_id != options->cluster_id_before) {
         error = start_over(history);
+    }
+    if (error == 0 && atomic_load(&history->horizon) == UINT64_MAX) {
+        atomic_store(&history->horizon, archive_begin(&history->past.archive));
     }
     error = error == 0 ? trim(history) : error;
     if (error == 0 && history->trouble != 0) {
@@ -160,7 +201,7 @@ static void begin_anew(struct history *history)
 {
     assert(history->trouble == 0 && history->news.begin);
     struct news *news = &history->news;
-    int error = archive_restart(&history->archive, &news->from);
+    int error = past_restart(&history->past, &news->from);
     news->begin = history->lost = false;
     news->upto = 0;
     if (error == 0) {
@@ -179,17 +220,38 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
         atomic_store(&history->unsynced_told, index); /* history_needs never misses the entry */
     }
     pthread_mutex_unlock(&history->mutex);
-    int error = archive_add(&history->archive, index, entry, told != NULL ? told->outcome : NULL,
-                            told != NULL ? told->bytes : 0);
+    int error = archive_add(&history->past.archive, index, entry,
+                            told != NULL ? told->outcome : NULL, told != NULL ? told->bytes : 0);
     free(told);
+    return error;
+}
+
+/* Before these entries: a start does not bring the versions again for entries that the archive has. */
+static int replaced_keep(struct history *history, size_t n_entries)
+{
+    struct replaced_list list = {0};
+    uint64_t n_lost = 0;
+    pthread_mutex_lock(&history->mutex);
+    replaced_move(&history->replaced, &list, history->past.archive.writer.place.index + n_entries);
+    pthread_mutex_unlock(&history->mutex);
+    const int error = replaced_save(&list, history->options.tiers, &history->past, wall_clock_ms(),
+                                    &history->progress, &n_lost);
+    replaced_clear(&list);
+    n_lost += atomic_exchange(&history->n_replaced_lost, 0);
+    if (n_lost > 0 && clock_now_ms() >= history->warn_at_ms) {
+        history->warn_at_ms = clock_now_ms() + RETRY_MS;
+        log_warning("the history lacks replaced versions: they were too many, or the cold disk is "
+                    "too slow or fails",
+                    LOG_U64("versions", n_lost));
+    }
     return error;
 }
 
 static int entries_add(struct history *history, const struct log_entry *entries, size_t n)
 {
     const struct news *news = &history->news;
-    const struct history_place *place = &history->archive.writer.place;
-    int error = 0;
+    const struct history_place *place = &history->past.archive.writer.place;
+    int error = replaced_keep(history, n);
     for (size_t i = 0; i < n && error == 0; i++) {
         error = entry_add(history, place->index + 1, &entries[i]);
     }
@@ -209,7 +271,7 @@ static int entries_add(struct history *history, const struct log_entry *entries,
 static void piece_read(struct history *history)
 {
     struct news *news = &history->news;
-    uint64_t next = history->archive.writer.place.index + 1;
+    uint64_t next = history->past.archive.writer.place.index + 1;
     assert(history->trouble == 0 && next <= news->upto);
     uint64_t left = news->upto - next + 1;
     struct log_entry entries[PIECE_ENTRIES];
@@ -231,13 +293,13 @@ static void piece_read(struct history *history)
 
 static void answer(struct history *history, struct history_query *query)
 {
-    struct archive *archive = &history->archive;
+    struct past *past = &history->past;
     int error = history->trouble;
-    assert(error != 0 || query->index <= archive->writer.place.index); /* See query_take */
+    assert(error != 0 || query->index <= past->archive.writer.place.index); /* See query_take */
     if (error == 0 && query->changes != NULL) {
-        error = history_changes_find(archive, query->changes, query->before);
+        error = history_changes_find(past, query->changes, query->before);
     } else if (error == 0) {
-        error = history_versions_find(archive, query);
+        error = history_versions_find(past, query);
     }
     if (error != 0) {
         history_versions_free(&query->versions);
@@ -250,7 +312,7 @@ static struct history_query *query_take(struct history *history)
 {
     struct history_query **at = &history->first;
     while (*at != NULL && history->trouble == 0 &&
-           (*at)->index > history->archive.writer.place.index) {
+           (*at)->index > history->past.archive.writer.place.index) {
         at = &(*at)->next;
     }
     struct history_query *query = *at;
@@ -270,7 +332,7 @@ static bool is_overdue(const struct history *history)
 /* Does one thing after the other, without the mutex that it holds. False: there is nothing. */
 static bool work(struct history *history)
 {
-    const struct writer *writer = &history->archive.writer;
+    const struct writer *writer = &history->past.archive.writer;
     struct history_query *query = query_take(history);
     bool closed = history->trouble != 0;
     bool piece = !closed && history->news.upto > writer->place.index;
@@ -284,7 +346,8 @@ static bool work(struct history *history)
     history->outcomes_lost = false;
     bool sync = !closed && (piece || writer->synced < writer->place.index) &&
                 (history->sync_soon || is_overdue(history));
-    bool late = clock_now_ms() >= (closed ? history->open_at_ms : history->trim_at_ms);
+    bool late = clock_now_ms() >= (closed ? history->open_at_ms : history->trim_at_ms) ||
+                (!closed && raise_is_agreed(history));
     history->sync_soon = history->sync_soon && !sync; /* Its entries may be yet to come */
     if (query == NULL && !piece && !sync && !late) {
         return false;
@@ -299,7 +362,7 @@ static bool work(struct history *history)
         piece_read(history);
     }
     if (sync && history->trouble == 0) {
-        settle(history, archive_sync(&history->archive));
+        settle(history, archive_sync(&history->past.archive));
     }
     if (late && closed) {
         files_open(history);
@@ -316,7 +379,7 @@ static uint64_t ask(struct history *history)
     uint64_t now = clock_now_ms();
     uint64_t wake = history->trouble != 0 ? history->open_at_ms : history->trim_at_ms;
     if (history->trouble == 0) {
-        uint64_t index = history->archive.writer.place.index;
+        uint64_t index = history->past.archive.writer.place.index;
         bool hurries = history->first != NULL || history->news.applied > index;
         bool hurried = atomic_exchange(&history->hurries, hurries);
         bool asked = atomic_exchange(&history->asks, history->lost ? HISTORY_LOST : index + 1) != 0;
@@ -344,7 +407,7 @@ static void *run(void *context)
     }
     pthread_mutex_unlock(&history->mutex);
     if (history->trouble == 0) { /* Otherwise the next start reads it again */
-        settle(history, archive_sync(&history->archive));
+        settle(history, archive_sync(&history->past.archive));
     }
     if (history->trouble == 0) {
         files_close(history);
@@ -364,6 +427,7 @@ struct history *history_start(const struct history_options *options)
     history->options.directory = strdup(options->directory);
     history->options.log_directory = strdup(options->log_directory);
     history->end = &history->first;
+    atomic_init(&history->horizon, UINT64_MAX); /* Until the files are open */
     outcome_queue_init(&history->outcomes);
     pthread_mutex_init(&history->mutex, NULL);
     clock_condition_init(&history->changed);
@@ -399,6 +463,7 @@ void history_free(struct history *history)
 {
     assert(history->stopped);
     outcome_queue_clear(&history->outcomes);
+    replaced_clear(&history->replaced);
     free((char *)(uintptr_t)history->options.directory);
     free((char *)(uintptr_t)history->options.log_directory);
     pthread_mutex_destroy(&history->mutex);
@@ -440,7 +505,31 @@ void history_begin(struct history *history, const struct history_place *from)
                               .revision = from->revision,
                               .begin = true,
                               .from = *from};
+    horizon_raise(history, from->revision);
     tell(history, &news);
+}
+
+/* The thread sees this index, or this call sees its new horizon. */
+uint64_t history_horizon(struct history *history, uint64_t index)
+{
+    atomic_store(&history->applying, index);
+    return atomic_load(&history->failing) ? 0 : atomic_load(&history->horizon);
+}
+
+void history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
+                      uint64_t revision, const struct tiers_record *record)
+{
+    pthread_mutex_lock(&history->mutex);
+    const bool added = replaced_add(&history->replaced, index, by, revision, record);
+    pthread_mutex_unlock(&history->mutex);
+    if (!added) {
+        atomic_fetch_add(&history->n_replaced_lost, 1);
+    }
+}
+
+uint64_t history_progress(const struct history *history)
+{
+    return atomic_load_explicit(&history->progress, memory_order_relaxed);
 }
 
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,

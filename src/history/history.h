@@ -5,6 +5,8 @@
  * knows where they lie, so the thread asks it: history_asks. If the log has given up what is asked
  * for, the history begins anew.
  *
+ * It also has every version that one of these entries has replaced, and the last ones of quiet keys: see past.h.
+ *
  * Limits: about bytes_max and age_ms_max; the oldest changes go first. A failure, such as a full
  * disk, costs the history and nothing else. */
 #ifndef TIERKV_HISTORY_HISTORY_H
@@ -15,12 +17,13 @@
 #include "history/versions.h"
 #include "log/log.h"
 
-struct archive;
 struct history;
+struct past;
 
 struct history_options {
     const char *directory;     /* Made if it is missing; its parent exists */
     const char *log_directory; /* Exists */
+    struct tiers *tiers;       /* Has the versions that are older than the history */
     uint64_t bytes_max;
     uint64_t age_ms_max;
     uint64_t free_bytes_min; /* Space that the history leaves on its disk */
@@ -56,6 +59,13 @@ void history_tell(struct history *history, const struct log_place *place, uint64
 /* The log does not have that entry, or outcomes are lost: the history begins anew, after the last
  * applied entry. */
 void history_begin(struct history *history, const struct history_place *from);
+/* Before an entry is applied. Returns the revision up to which the history may lack versions. */
+uint64_t history_horizon(struct history *history, uint64_t index);
+/* While it is applied: it replaces such a version (tiers/replaced.h). Its outcome is then needed. */
+void history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
+                      uint64_t revision, const struct tiers_record *record);
+/* Grows while the history gets such versions from the engine. */
+uint64_t history_progress(const struct history *history);
 /* The outcome of an entry (command/outcome.h), once it is applied and before history_tell names it.
  * NULL: there was no memory for it. If it is needed, the history then begins anew. */
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
@@ -81,7 +91,9 @@ struct history_query {
     struct history_changes *changes; /* Not NULL: asks for these instead, up to `before` */
     const void *key;
     size_t key_len;
-    uint64_t before;  /* UINT64_MAX: all */
+    uint64_t before; /* UINT64_MAX: all */
+    bool
+        gaps; /* Older versions count although one is missing, or is not known to have lasted until `before` */
     size_t n_max;     /* At least 1 */
     size_t bytes_max; /* Of all values; one is returned in any case */
     uint64_t index;   /* Changes up to this applied entry are included */
@@ -95,10 +107,9 @@ struct history_query {
 void history_submit(struct history *history, struct history_query *query);
 
 /* changes.c: answers up to that revision. 0 or a negative errno number. */
-int history_changes_find(struct archive *archive, struct history_changes *changes,
-                         uint64_t revision);
+int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision);
 /* versions.c: fills the query's `versions`. 0 or a negative errno number. The caller frees them, also
  * after a failure. */
-int history_versions_find(struct archive *archive, struct history_query *query);
+int history_versions_find(struct past *past, struct history_query *query);
 
 #endif

@@ -10,7 +10,7 @@ static int row_visit(struct archive *archive, const struct volume *volume,
                      const struct tree_row *row, archive_visit visit, void *context)
 {
     struct archive_change change = {
-        .key = row->key, .key_len = row->key_len, .revision = row->revision};
+        .key = row->key, .key_len = row->key_len, .revision = row->revision, .until = UINT64_MAX};
     int error = entry_change(&archive->reader, volume, row, &change.entry);
     return error == 0 ? visit(context, &change) : error;
 }

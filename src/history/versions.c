@@ -1,7 +1,7 @@
 /* See versions.h. Copies the versions of a key from the archive into the answer to a query. Runs on the
  * history's thread. */
-#include "history/archive.h"
 #include "history/history.h"
+#include "history/past.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -34,6 +34,9 @@ static int version_add(void *context, const struct archive_change *change)
         found->more = true;
         return 1;
     }
+    if (found->n == 0) {
+        found->may_lack_newest = change->until < query->before;
+    }
     void *value = malloc(op->value_len + 1);
     struct history_version *grown =
         realloc(found->versions, (found->n + 1) * sizeof(*found->versions));
@@ -60,10 +63,11 @@ static int version_add(void *context, const struct archive_change *change)
     return 0;
 }
 
-int history_versions_find(struct archive *archive, struct history_query *query)
+int history_versions_find(struct past *past, struct history_query *query)
 {
-    query->versions.oldest = archive_begin(archive) + 1;
-    return archive_versions(archive, query->key, query->key_len, query->before, version_add, query);
+    query->versions.oldest = archive_begin(&past->archive) + 1;
+    return past_versions(past, query->key, query->key_len, query->before, query->gaps, version_add,
+                         query);
 }
 
 void history_versions_free(struct history_versions *versions)

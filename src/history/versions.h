@@ -27,8 +27,9 @@ struct history_version {
 struct history_versions {
     struct history_version *versions; /* The newest first */
     size_t n;
-    bool more;       /* There are older ones, which did not fit */
-    uint64_t oldest; /* The history has all changes from this revision on */
+    bool may_lack_newest; /* Only with gaps: the engine may have a later version */
+    bool more;            /* There are older ones, which did not fit */
+    uint64_t oldest;      /* The history has all changes from this revision on */
 };
 
 void history_versions_free(struct history_versions *versions);

@@ -263,7 +263,8 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
     bool found = deleted, gone = false;
     *ret_change = (struct entry_change){
         .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},
-        .time_ms = command.time_ms};
+        .time_ms = command.time_ms,
+        .command = command};
     (void)command_signature_read(&command, &ret_change->signature);
     size_t before = number, n_naming = 0;
     for (size_t i = 0; i < command.n_ops; i++) { /* The last operation on a key counts */

@@ -64,6 +64,7 @@ struct entry_change {
     const void *author; /* author_len 0: not known */
     size_t author_len;
     struct command_signature signature; /* Zeros: there is none */
+    struct command_view command;        /* At its first operation */
     struct outcome_put put;             /* Zeros: it is a delete, or not known */
 };
 

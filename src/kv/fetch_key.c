@@ -1,7 +1,7 @@
 /* One key, now or at an earlier revision: see fetch.h.
  *
- * Most keys have not changed since, so that the engine has the version. Otherwise the history has it, unless
- * it was written before the history begins. */
+ * Most keys have not changed since, so that the engine has the version. Otherwise the history has it, if it
+ * covers the revision or the key is quiet. */
 #include "kv/call.h"
 
 #include <assert.h>

@@ -3,6 +3,7 @@
 
 #include "history/history.h"
 #include "replica/replica_private.h"
+#include "tiers/replaced.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -31,6 +32,7 @@ int history_feed_open(struct replica *replica)
     disk_room_open(&room, options->disk_free_bytes_min);
     const struct history_options history = {.directory = options->history_directory,
                                             .log_directory = options->directory,
+                                            .tiers = replica->tiers,
                                             .bytes_max = options->history_bytes,
                                             .age_ms_max = options->history_age_ms,
                                             .free_bytes_min = room.least_bytes,
@@ -58,6 +60,7 @@ void history_feed_close(struct replica *replica)
     struct history *history = replica->history_feed.history;
     if (history != NULL) {
         tiers_flush_limit(replica->tiers, history_needs(history));
+        tiers_apply_observe_replaced(replica->tiers, 0, NULL, NULL);
         history_free(history);
     }
 }
@@ -107,6 +110,11 @@ static void flush_limit(struct replica *replica)
         feed->limited_bytes = 0;
         feed->pressed_ms = 0;
     }
+    if (feed->progress !=
+        history_progress(feed->history)) { /* Many replaced values take their time */
+        feed->progress = history_progress(feed->history);
+        feed->limited_ms = now;
+    }
     if (feed->limit <= feed->large && limit > feed->large) {
         replica_loop_wake(replica); /* Entries may wait */
     }
@@ -137,6 +145,27 @@ void history_feed_applying(struct replica *replica, raft_index index)
     }
 }
 
+/* The engine has the replaced version until it flushes this entry. */
+static void replaced(void *context, const struct tiers_record *by, uint64_t revision,
+                     const struct tiers_record *record)
+{
+    struct replica *replica = context;
+    struct history_feed *feed = &replica->history_feed;
+    history_feed_applying(replica, feed->applying);
+    feed->needed = feed->applying;
+    history_replaced(feed->history, feed->applying, by, revision, record);
+}
+
+void history_feed_begin(struct replica *replica, raft_index index)
+{
+    struct history_feed *feed = &replica->history_feed;
+    if (feed->history != NULL) {
+        feed->applying = index;
+        tiers_apply_observe_replaced(replica->tiers, history_horizon(feed->history, index),
+                                     replaced, replica);
+    }
+}
+
 /* Whether there is little to read, and the history can wait for more. */
 static bool can_wait(struct replica *replica, const struct log_place *place)
 {
@@ -152,13 +181,13 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
                           const struct state_effects *effects)
 {
     struct history_feed *feed = &replica->history_feed;
-    if (feed->history == NULL || (effects->outcome == NULL && !effects->outcome_needed)) {
-        return;
-    }
-    feed->limited_bytes += bytes;
     if (effects->outcome_needed) {
         feed->needed = index;
     }
+    if (feed->history == NULL || (effects->outcome == NULL && feed->needed != index)) {
+        return;
+    }
+    feed->limited_bytes += bytes;
     if (effects->outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
         feed->urgent = feed->large = index;
         feed->large_ms = replica_now_ms(replica);
@@ -167,7 +196,7 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
         feed->urgent = index;
     }
     history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
-                    effects->outcome_needed);
+                    feed->needed == index);
     flush_limit(replica);
 }
 
@@ -285,6 +314,7 @@ static void query_set(struct history_query *query, const struct replica_operatio
     query->key_len = wanted->key_len;
     /* After a crash the history may be ahead of the state. */
     query->before = wanted->before <= applied ? wanted->before : applied + 1;
+    query->gaps = wanted->gaps;
     query->n_max = wanted->n_max;
     query->bytes_max = wanted->bytes_max;
 }

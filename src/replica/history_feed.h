@@ -27,6 +27,8 @@ struct history_feed {
     bool gave_up;         /* The engine goes on, although the history needs an outcome */
     uint64_t told;        /* The limit that the engine has */
     raft_index needed;    /* The last entry whose outcome the history needs */
+    raft_index applying;  /* The present entry */
+    uint64_t progress;    /* The history's, when limited_ms was set */
     raft_index urgent;    /* Up to here the engine should not wait: a member was changed */
     raft_index large;     /* The last entry with a large outcome */
     uint64_t large_ms;    /* When it was applied */
@@ -39,6 +41,8 @@ void history_feed_stop(struct replica *replica);
 /* Once the Raft loop has ended. */
 void history_feed_close(struct replica *replica);
 
+/* Before each entry is applied. */
+void history_feed_begin(struct replica *replica, raft_index index);
 /* Before an entry is applied whose outcome the history needs: the engine could flush it at once. */
 void history_feed_applying(struct replica *replica, raft_index index);
 /* After an entry of that size was applied. */

@@ -194,6 +194,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     /* A later leader may have put another entry in the place of one that the log had. */
     replica->loop.replays =
         index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
+    history_feed_begin(replica, index);
     int rv = type == RAFT_COMMAND ? propose_apply(replica, index, term, payload, &effects)
                                   : state_apply_empty(replica->state, index);
     if (rv != 0) {

@@ -1,7 +1,7 @@
 /* See history.h. Runs on the loop's thread.
  *
- * The replica's history finds the versions, on a thread of its own. If it knows none, the key may
- * have been changed before the history begins: then the engine has the only version.
+ * The replica's history finds the versions, on a thread of its own. If the key was last changed
+ * before the history begins, the engine has the newest one.
  *
  * libh2o asks for as many bytes as it can send, and they are written straight into its buffer. So a
  * client takes only as much of the loop's time as it reads bytes.
@@ -31,7 +31,7 @@
 /* The request's `own`. */
 struct asked {
     struct uri_query query;
-    uint64_t oldest; /* The revision with which the history begins */
+    struct answer *answer;
 };
 
 static struct asked *asked_of(const struct request *request)
@@ -45,8 +45,7 @@ struct answer {
     const char *key;
     size_t key_len;
     struct history_versions found;
-    const struct tiers_record *record; /* Not NULL: `present` is its version */
-    struct history_version present;
+    const struct tiers_record *record; /* Not NULL: it has the value of the first version */
 
     size_t part; /* The one in `stream` */
     bool *is_base64;
@@ -61,10 +60,10 @@ static void answer_disposed(void *pointer)
 
     free(answer->head.bytes);
     if (answer->record != NULL) {
+        answer->found.versions[0].value = NULL;
         tiers_record_release(answer->record);
-    } else {
-        history_versions_free(&answer->found);
     }
+    history_versions_free(&answer->found);
 }
 
 static struct answer *answer_new(struct request *request)
@@ -235,55 +234,81 @@ static void not_found(struct request *request)
     int n = snprintf(text, sizeof(text),
                      "{\"error\":{\"code\":\"not_found\",\"message\":\"no such key\"},"
                      "\"oldest\":%" PRIu64 "}\n",
-                     asked_of(request)->oldest);
+                     asked_of(request)->answer->found.oldest);
 
     respond_json(request_take(request), loop, 404, text, (size_t)n);
+}
+
+/* Puts the engine's version before the others, within the limit. False: out of memory. */
+static bool present_add(struct answer *answer, const struct tiers_record *record, size_t n_max)
+{
+    struct history_versions *found = &answer->found;
+    struct history_version *versions = malloc((found->n + 1) * sizeof(*versions));
+    const struct tiers_meta *meta = tiers_record_meta(record);
+
+    if (versions == NULL) {
+        return false;
+    }
+    if (found->n == n_max) {
+        free(found->versions[--found->n].value);
+        found->more = true;
+    }
+    for (size_t i = 0; i < found->n; i++) {
+        versions[i + 1] = found->versions[i];
+    }
+    versions[0] = (struct history_version){.revision = meta->mod_revision,
+                                           .created = meta->create_revision,
+                                           .version = meta->version,
+                                           .flags = meta->flags,
+                                           .expires_ms = meta->expires_ms,
+                                           .value_len = record->value_len,
+                                           .value = (void *)(uintptr_t)tiers_record_value(record)};
+    if (record->has_claims) {
+        versions[0].claims = *tiers_record_claims(record);
+    }
+    free(found->versions);
+    found->versions = versions;
+    found->n++;
+    tiers_record_retain(record);
+    answer->record = record;
+    return true;
+}
+
+static size_t limit_of(const struct uri_query *query)
+{
+    return query->limit != 0 ? query->limit : LIMIT_DEFAULT;
 }
 
 /* A later page may be empty: its versions may have left the history since the one before. */
 static void record_replied(struct request *request, int status, const struct tiers_record *record)
 {
-    struct answer *answer;
+    const struct uri_query *query = &asked_of(request)->query;
+    struct answer *answer = asked_of(request)->answer;
+    struct loop *loop = request->loop;
+    const uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
+    const bool is_listed =
+        revision > (answer->found.n > 0 ? answer->found.versions[0].revision : 0) &&
+        (query->before == 0 || revision < query->before);
 
     if (status != 0 && status != TIERS_NOT_FOUND) {
-        struct loop *loop = request->loop;
         value_answer_error(request_take(request), loop, status);
-        return;
-    }
-    if (status != 0 && asked_of(request)->query.before == 0) {
+    } else if (status != 0 && query->before == 0 && answer->found.n == 0) {
         not_found(request);
-        return;
+    } else if (is_listed && !present_add(answer, record, limit_of(query))) {
+        respond_unavailable(request_take(request), loop, "out_of_memory", "out of memory",
+                            OUTCOME_NONE);
+    } else {
+        answer_send(request, answer);
     }
-    answer = answer_new(request);
-    answer->found.oldest = asked_of(request)->oldest;
     if (status == 0) {
-        const struct tiers_meta *meta = tiers_record_meta(record);
-        answer->record = record;
-        answer->present =
-            (struct history_version){.revision = meta->mod_revision,
-                                     .created = meta->create_revision,
-                                     .version = meta->version,
-                                     .flags = meta->flags,
-                                     .expires_ms = meta->expires_ms,
-                                     .value_len = record->value_len,
-                                     .value = (void *)(uintptr_t)tiers_record_value(record)};
-        if (record->has_claims) {
-            answer->present.claims = *tiers_record_claims(record);
-        }
-        answer->found.versions = &answer->present;
-        answer->found.n = asked_of(request)->query.before == 0 ||
-                          meta->mod_revision < asked_of(request)->query.before;
+        tiers_record_release(record);
     }
-    answer_send(request, answer);
 }
 
 /* ---- The history's versions ---- */
 
 static void history_replied(struct request *request, const struct replica_operation *operation)
 {
-    struct history_versions *versions;
-    struct answer *answer;
-
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, false);
         return;
@@ -291,30 +316,29 @@ static void history_replied(struct request *request, const struct replica_operat
     if (!access_check_key(request, RIGHT_READ)) {
         return;
     }
-    versions = &operation->history->versions;
-    if (versions->n == 0) {
-        asked_of(request)->oldest = versions->oldest;
-        request->peeks = method_is(request->req, "HEAD");
-        request->read_replied = record_replied;
-        request_read(request);
+    struct answer *answer = asked_of(request)->answer = answer_new(request);
+    answer->found = operation->history->versions;
+    operation->history->versions = (struct history_versions){0};
+    if (answer->found.n > 0 && !answer->found.may_lack_newest) {
+        answer_send(request, answer);
         return;
     }
-    answer = answer_new(request);
-    answer->found = *versions;
-    *versions = (struct history_versions){0};
-    answer_send(request, answer);
+    request->peeks = method_is(request->req, "HEAD");
+    request->read_replied = record_replied;
+    request_read(request);
 }
 
 static void history_ask(struct request *request)
 {
     const struct uri_query *query = &asked_of(request)->query;
+    struct replica_operation *operation = replica_history_new(
+        request->key, request->key_len, query->before != 0 ? query->before : UINT64_MAX,
+        limit_of(query), VALUES_BYTES_MAX);
 
-    request_submit(request,
-                   replica_history_new(request->key, request->key_len,
-                                       query->before != 0 ? query->before : UINT64_MAX,
-                                       query->limit != 0 ? query->limit : LIMIT_DEFAULT,
-                                       VALUES_BYTES_MAX),
-                   history_replied);
+    if (operation != NULL) {
+        operation->history->gaps = true;
+    }
+    request_submit(request, operation, history_replied);
 }
 
 static void confirmed(struct request *request, const struct replica_operation *operation)

@@ -2,8 +2,10 @@
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 
-#include "history/archive.h"
 #include "history/history.h"
+#include "history/past.h"
+#include "history/replaced.h"
+#include "tiers/replaced.h"
 #include "unit/history/story.h"
 
 #include <errno.h>
@@ -15,7 +17,7 @@
 #include <unistd.h>
 
 static struct story story;
-static struct archive archive;
+static struct past past;
 static struct archive_options options;
 static char directory[TEMP_FOLDER_PATH_BYTES + 16];
 /* What a crash cannot lose */
@@ -27,42 +29,50 @@ static off_t synced_bytes;
 static off_t newest_bytes(void)
 {
     struct stat status;
-    assert_int_equal(fstat(archive.writer.volume.fd, &status), 0);
+    assert_int_equal(fstat(past.archive.writer.volume.fd, &status), 0);
     return status.st_size;
 }
 
 static void synced(void)
 {
-    synced_volume = archive.writer.volume.number;
+    synced_volume = past.archive.writer.volume.number;
     synced_bytes = newest_bytes();
 }
 
 static void archive_begin_again(void)
 {
-    assert_int_equal(archive_open(&archive, &options), 0);
-    assert_in_range(archive.writer.place.index, 0, story.last);
+    assert_int_equal(past_open(&past, &options), 0);
+    assert_in_range(past.archive.writer.place.index, 0, story.last);
     synced();
 }
 
 /* Feeds what the archive lacks, as after a start. */
 static void archive_feed(void)
 {
-    while (archive.writer.place.index < story.last) {
-        uint64_t index = archive.writer.place.index + 1;
-        uint64_t volume = archive.writer.volume.number;
+    while (past.archive.writer.place.index < story.last) {
+        uint64_t index = past.archive.writer.place.index + 1;
+        uint64_t volume = past.archive.writer.volume.number;
         const struct log_entry *outcome = &story.outcomes[index];
         bool lost = outcome->bytes == 0 || (story.loses && outcome->type != STORY_OUTCOME_NEEDED);
-        assert_int_equal(archive_add(&archive, index, &story.entries[index],
+        assert_int_equal(archive_add(&past.archive, index, &story.entries[index],
                                      lost ? NULL : outcome->payload, outcome->bytes),
                          0);
-        if (archive.writer.volume.number != volume) {
-            synced_volume = archive.writer.volume.number;
+        if (past.archive.writer.volume.number != volume) {
+            synced_volume = past.archive.writer.volume.number;
             synced_bytes = 0;
         }
     }
     struct tiers_position position;
     tiers_position_applied(story.tiers, &position);
-    assert_int_equal(archive.writer.place.revision, position.revision);
+    assert_int_equal(past.archive.writer.place.revision, position.revision);
+}
+
+static void trim(uint64_t now_ms)
+{
+    const uint64_t volume = past.archive.writer.volume.number;
+    uint64_t wanted;
+    assert_int_equal(past_trim(&past, now_ms, UINT64_MAX, &wanted), 0);
+    synced_bytes = past.archive.writer.volume.number == volume ? synced_bytes : 0;
 }
 
 static void volume_path(uint64_t number, char ret_path[600])
@@ -74,16 +84,16 @@ static void volume_path(uint64_t number, char ret_path[600])
 static void crash(void)
 {
     char path[600];
-    uint64_t newest = archive.writer.volume.number;
-    uint64_t durable = archive.writer.synced;
+    uint64_t newest = past.archive.writer.volume.number;
+    uint64_t durable = past.archive.writer.synced;
     off_t bytes = newest_bytes();
     off_t kept = newest == synced_volume ? synced_bytes : 0;
-    archive_close(&archive);
+    past_close(&past);
     volume_path(newest, path);
     kept += (off_t)random_below(&story.random, (uint64_t)(bytes - kept) + 1);
     assert_int_equal(truncate(path, kept), 0);
     archive_begin_again();
-    assert_in_range(archive.writer.place.index, durable, story.last);
+    assert_in_range(past.archive.writer.place.index, durable, story.last);
 }
 
 /* ---- Checks ---- */
@@ -153,19 +163,19 @@ static void versions_check(void)
 {
     struct random *random = &story.random;
     unsigned key = (unsigned)random_below(random, STORY_KEYS);
-    uint64_t before = 1 + random_below(random, archive.writer.place.revision + 1);
+    uint64_t before = 1 + random_below(random, past.archive.writer.place.revision + 1);
     check.n = check.seen = 0;
     check.enough = random_below(random, 3) == 0 ? SIZE_MAX : 1;
     for (size_t i = story.n_changes; i > 0; i--) {
         const struct story_change *change = &story.changes[i - 1];
         if (change->key == key && change->revision < before && !replaced(i - 1) &&
-            change->revision > archive_begin(&archive)) {
+            change->revision > archive_begin(&past.archive)) {
             check.changes[check.n++] = change;
         }
     }
     char text[40];
     size_t length = story_key(key, text);
-    assert_int_equal(archive_versions(&archive, text, length, before, change_seen, NULL), 0);
+    assert_int_equal(archive_versions(&past.archive, text, length, before, change_seen, NULL), 0);
     assert_int_equal(check.seen, check.n < check.enough ? check.n : check.enough);
 }
 
@@ -185,8 +195,8 @@ static void changes_check(void)
     char from[40], to[40], key[40];
     size_t from_len = story_key((unsigned)random_below(random, STORY_KEYS), from);
     size_t to_len = story_key((unsigned)random_below(random, STORY_KEYS), to);
-    uint64_t begin = archive_begin(&archive);
-    uint64_t after = begin + random_below(random, archive.writer.place.revision - begin + 1);
+    uint64_t begin = archive_begin(&past.archive);
+    uint64_t after = begin + random_below(random, past.archive.writer.place.revision - begin + 1);
     check.n = check.seen = 0;
     check.enough = SIZE_MAX;
     for (size_t i = story.n_changes; i > 0 && story.changes[i - 1].revision > after; i--) {
@@ -197,7 +207,7 @@ static void changes_check(void)
     }
     qsort(check.changes, check.n, sizeof(check.changes[0]), compare_changes);
     assert_int_equal(
-        archive_changes(&archive, from, from_len, to, to_len, after, change_seen, NULL), 0);
+        archive_changes(&past.archive, from, from_len, to, to_len, after, change_seen, NULL), 0);
     assert_int_equal(check.seen, check.n);
 }
 
@@ -231,7 +241,7 @@ static void begin(void)
 
 static void end(void)
 {
-    archive_close(&archive);
+    past_close(&past);
     story_close(&story);
 }
 
@@ -248,19 +258,19 @@ static void it_answers_as_the_model_over_crashes(void **unused)
             archive_feed();
             break;
         case 1:
-            assert_int_equal(archive_sync(&archive), 0);
+            assert_int_equal(archive_sync(&past.archive), 0);
             synced();
             break;
         case 2:
-            assert_int_equal(archive_trim(&archive, STORY_TIME_MS), 0);
+            trim(STORY_TIME_MS);
             break;
         default:
             versions_check();
             changes_check();
         }
     }
-    assert_true(archive.n_volumes > 3);
-    assert_true(archive_begin(&archive) > 0);
+    assert_true(past.archive.n_volumes > 3);
+    assert_true(archive_begin(&past.archive) > 0);
     end();
 }
 
@@ -268,8 +278,8 @@ static void lost_outcomes_of_puts_are_derived(void **unused)
 {
     (void)unused;
     begin_as(false, true);
-    archive.options.bytes_max = UINT64_MAX;
-    while (archive.n_volumes < 3) {
+    past.archive.options.bytes_max = UINT64_MAX;
+    while (past.archive.n_volumes < 3) {
         story_go_on(&story);
         archive_feed();
         versions_check();
@@ -284,11 +294,11 @@ static void it_reads_what_earlier_builds_have_written(void **unused)
 {
     (void)unused;
     begin_as(true, false);
-    while (archive.n_volumes < 2) {
+    while (past.archive.n_volumes < 2) {
         story_go_on(&story);
         archive_feed();
     }
-    struct rows *rows = &archive.writer.rows;
+    struct rows *rows = &past.archive.writer.rows;
     while (rows->n == 0) {
         story_go_on(&story);
         archive_feed();
@@ -310,19 +320,19 @@ static void a_crash_while_a_volume_is_finished_loses_none_of_its_entries(void **
     char path[600];
     (void)unused;
     begin();
-    while (archive.n_volumes < 2) {
+    while (past.archive.n_volumes < 2) {
         story_go_on(&story);
         archive_feed();
     }
-    const struct volume last = archive.volumes[1];
-    volume_path(archive.writer.volume.number, path);
-    archive_close(&archive);
+    const struct volume last = past.archive.volumes[1];
+    volume_path(past.archive.writer.volume.number, path);
+    past_close(&past);
     assert_int_equal(unlink(path), 0);
     volume_path(last.number, path);
     uint64_t cut = random_below(&story.random, last.bytes - last.entries_end);
     assert_int_equal(truncate(path, (off_t)(last.entries_end + cut)), 0);
     archive_begin_again();
-    assert_int_equal(archive.writer.place.index, last.last_index);
+    assert_int_equal(past.archive.writer.place.index, last.last_index);
     archive_feed();
     for (unsigned i = 0; i < 100; i++) {
         versions_check();
@@ -342,8 +352,8 @@ static void it_begins_anew_where_it_is_told(void **unused)
     tiers_position_applied(story.tiers, &position);
     archive_feed();
     const struct history_place place = {.index = position.index, .revision = position.revision};
-    assert_int_equal(archive_restart(&archive, &place), 0);
-    assert_int_equal(archive_begin(&archive), position.revision);
+    assert_int_equal(archive_restart(&past.archive, &place), 0);
+    assert_int_equal(archive_begin(&past.archive), position.revision);
     for (unsigned i = 0; i < 100; i++) {
         story_go_on(&story);
         archive_feed(); /* Compares the revisions: the cluster must be the same */
@@ -353,18 +363,102 @@ static void it_begins_anew_where_it_is_told(void **unused)
     end();
 }
 
+static void replaced_note(void *context, const struct tiers_record *by, uint64_t revision,
+                          const struct tiers_record *record)
+{
+    assert_true(replaced_add(context, story.last, by, revision, record));
+}
+
+/* Adds an entry as the history's thread does. The engine flushes it only afterwards. */
+static void entry_add_with_replaced(void)
+{
+    struct replaced_list list = {0};
+    _Atomic uint64_t n_read = 0;
+    uint64_t n_lost = 0;
+    tiers_flush_limit(story.tiers, story.last + 1);
+    tiers_apply_observe_replaced(story.tiers, archive_begin(&past.archive), replaced_note, &list);
+    story_go_on(&story);
+    tiers_apply_observe_replaced(story.tiers, 0, NULL, NULL);
+    assert_int_equal(replaced_save(&list, story.tiers, &past, STORY_TIME_MS, &n_read, &n_lost), 0);
+    assert_int_equal(n_lost, 0);
+    replaced_clear(&list);
+    archive_feed();
+    tiers_flush_limit(story.tiers, UINT64_MAX);
+}
+
+static int version_seen(void *context, const struct archive_change *change)
+{
+    struct story_change wanted = *check.changes[0];
+    wanted.time_ms = change->entry.time_ms != 0 ? wanted.time_ms : 0; /* The engine knows none */
+    assert_change(&wanted, change);
+    return (int)++check.seen;
+}
+
+/* No version is taken for another one. None is missing that a change of the archive has replaced. */
+static void version_at_check(unsigned key, uint64_t revision)
+{
+    const struct story_change *version = NULL;
+    bool is_replaced = false;
+    char text[40];
+    for (size_t i = 0; i < story.n_changes && !is_replaced; i++) {
+        const struct story_change *change = &story.changes[i];
+        is_replaced = change->key == key && change->revision > revision;
+        version = change->key == key && !is_replaced ? change : version;
+    }
+    check.changes[0] = version;
+    check.seen = 0;
+    assert_int_equal(
+        past_versions(&past, text, story_key(key, text), revision + 1, false, version_seen, NULL),
+        0);
+    if (version != NULL && !version->record->tombstone && is_replaced &&
+        revision >= archive_begin(&past.archive)) {
+        assert_int_equal(check.seen, 1);
+    }
+}
+
+static void every_revision_of_the_archive_can_be_read(void **unused)
+{
+    (void)unused;
+    begin();
+    for (uint64_t begun = 0; story.last < 1200;) {
+        entry_add_with_replaced();
+        const struct history_place place = past.archive.writer.place;
+        const uint64_t step = random_below(&story.random, 40);
+        if (story.last % 500 ==
+            100) { /* As after a state transfer: once from memory, once from the disk */
+            assert_true(story.last == 100 || tiers_flush(story.tiers) == 0);
+            assert_int_equal(past_restart(&past, &place), 0);
+            assert_int_equal(archive_sync(&past.archive), 0);
+            synced();
+        } else if (step == 0) {
+            crash();
+            archive_feed();
+        } else if (step < 5) {
+            trim(STORY_TIME_MS);
+            assert_in_range(past_bytes(&past), 0, options.bytes_max);
+        }
+        const bool has_moved = begun != archive_begin(&past.archive);
+        begun = archive_begin(&past.archive);
+        for (unsigned key = 0; key < STORY_KEYS && (has_moved || step == 5); key++) {
+            version_at_check(key, begun);
+            version_at_check(key, random_below(&story.random, place.revision + 1));
+        }
+    }
+    end();
+}
+
 static void what_is_too_old_goes(void **unused)
 {
     (void)unused;
     begin();
-    archive.options.age_ms_max = 400 * 1000;
-    archive.options.bytes_max = UINT64_MAX;
+    past.archive.options.age_ms_max = 400 * 1000;
+    past.archive.options.bytes_max = UINT64_MAX;
     for (unsigned i = 0; i < 1000; i++) {
         story_go_on(&story);
         archive_feed();
-        assert_int_equal(archive_trim(&archive, STORY_TIME_MS + 1000 * story.last), 0);
+        trim(STORY_TIME_MS + 1000 * story.last);
     }
-    const struct volume *oldest = &archive.volumes[0];
+    const struct volume *oldest = &past.archive.volumes[0];
     assert_in_range(oldest->last_ms, STORY_TIME_MS + 600 * 1000, STORY_TIME_MS + 660 * 1000);
     end();
 }
@@ -388,16 +482,17 @@ static void it_tells_whether_a_key_existed_although_a_command_has_changed_it_twi
 {
     (void)unused;
     begin();
-    archive.options.bytes_max = UINT64_MAX;
+    past.archive.options.bytes_max = UINT64_MAX;
     for (size_t n_hidden = 0; n_hidden == 0;) { /* Until the last change alone would mislead */
-        struct history_changes found = {
-            .after = archive.writer.place.revision, .bytes_max = SIZE_MAX, .with_existence = true};
+        struct history_changes found = {.after = past.archive.writer.place.revision,
+                                        .bytes_max = SIZE_MAX,
+                                        .with_existence = true};
         for (unsigned i = 0; i < 200; i++) {
             assert_true(story.last + 1 < STORY_ENTRIES_MAX);
             story_go_on(&story);
             archive_feed();
         }
-        assert_int_equal(history_changes_find(&archive, &found, UINT64_MAX), 0);
+        assert_int_equal(history_changes_find(&past, &found, UINT64_MAX), 0);
         for (size_t i = 0; i < found.n; i++) {
             const struct history_change *change = &found.changes[i];
             assert_int_equal(change->existed, existed(change));
@@ -432,31 +527,31 @@ static void damage_is_found(void **unused)
 {
     (void)unused;
     begin();
-    while (archive.n_volumes < 4) {
+    while (past.archive.n_volumes < 4) {
         story_go_on(&story);
         archive_feed();
     }
-    const struct volume *volume = &archive.volumes[1];
+    const struct volume *volume = &past.archive.volumes[1];
     size_t n = 0;
     size_t n_found = 0;
     size_t n_missed = 0; /* Outcomes, and entries without a key: they are not read */
     for (off_t at = 4096; at < (off_t)(volume->filter * 4096); at += 1000) {
         damage(volume->number, at);
-        int error = archive_changes(&archive, "", 0, NULL, 0, 0, count, &n);
+        int error = archive_changes(&past.archive, "", 0, NULL, 0, 0, count, &n);
         assert_true(error == 0 || error == -EBADMSG);
         n_found += error != 0;
         n_missed += error == 0 && at < (off_t)volume->entries_end;
         damage(volume->number, at);
-        archive.reader.volume = 0;
+        past.archive.reader.volume = 0;
     }
     assert_true(n_found > 5 * n_missed);
     /* One whose last block is damaged goes at the next start, with all before it. */
     uint64_t begin = volume->last_revision;
     damage(volume->number, (off_t)volume->bytes - 1);
-    archive_close(&archive);
+    past_close(&past);
     archive_begin_again();
-    assert_int_equal(archive_begin(&archive), begin);
-    assert_int_equal(archive.n_volumes, 2);
+    assert_int_equal(archive_begin(&past.archive), begin);
+    assert_int_equal(past.archive.n_volumes, 2);
     end();
 }
 
@@ -468,6 +563,7 @@ int main(void)
         IN_FOLDER(it_reads_what_earlier_builds_have_written),
         IN_FOLDER(a_crash_while_a_volume_is_finished_loses_none_of_its_entries),
         IN_FOLDER(it_begins_anew_where_it_is_told),
+        IN_FOLDER(every_revision_of_the_archive_can_be_read),
         IN_FOLDER(what_is_too_old_goes),
         IN_FOLDER(it_tells_whether_a_key_existed_although_a_command_has_changed_it_twice),
         IN_FOLDER(damage_is_found),

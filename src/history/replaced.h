@@ -1,0 +1,31 @@
+/* Versions that the engine replaces, and that are older than the archive: on their way from the applier to the
+ * shelves (past.h). See tiers/replaced.h. */
+#ifndef TIERKV_HISTORY_REPLACED_H
+#define TIERKV_HISTORY_REPLACED_H
+
+#include "tiers/tiers.h"
+
+/* Of a list, with its records. Further versions are lost. */
+#define REPLACED_BYTES_MAX (32u << 20)
+
+struct past;
+
+/* By the index of their entries. Begins as zeros, and has no lock. */
+struct replaced_list {
+    struct replaced *first, *last;
+    size_t bytes;
+};
+
+/* The arguments are those of tiers_replaced. False: there is no room. */
+bool replaced_add(struct replaced_list *list, uint64_t index, const struct tiers_record *by,
+                  uint64_t revision, const struct tiers_record *record);
+/* Moves those up to that entry to the end of another list. */
+void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_t index_max);
+void replaced_clear(struct replaced_list *list);
+
+/* Keeps those that the archive lacks and whose entries it has yet to get, durably. Waits for the engine's disks.
+ * Adds to *n_lost what could not be read. 0 or a negative errno number. */
+int replaced_save(const struct replaced_list *list, struct tiers *tiers, struct past *past,
+                  uint64_t now_ms, _Atomic uint64_t *n_read, uint64_t *n_lost);
+
+#endif

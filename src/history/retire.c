@@ -1,0 +1,179 @@
+/* Before the archive's oldest volume goes: finds the successors of its versions, and moves those to the shelves that
+ * are still needed. See past.h.
+ *
+ * Successors are found in the directories alone, which all are in the order of their keys. Only the versions that stay
+ * are read, in the order of the file. */
+#include "history/past.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* What follows a row of the volume. */
+struct fate {
+    uint64_t revision; /* Of the row */
+    uint64_t until;    /* Of the next change of its key; 0: there is none */
+    uint32_t row, n_later;
+};
+
+struct retiring {
+    struct archive *archive;
+    struct rows rows; /* In the order of the tree: the newest row of a key comes first */
+    struct fate *fates;
+};
+
+static int tree_open(struct archive *archive, size_t i, const struct tree_row *from,
+                     struct tree_cursor *cursor)
+{
+    const int error = archive_volume_use(archive, i);
+    cursor->tree = &archive->volumes[i].tree;
+    cursor->fd = archive->volumes[i].fd;
+    cursor->volume = archive->volumes[i].number;
+    return error == 0 ? tree_seek(cursor, from->key, from->key_len, UINT64_MAX) : error;
+}
+
+static int rows_load(struct retiring *retiring)
+{
+    struct tree_cursor cursor;
+    int error = tree_open(retiring->archive, 0,
+                          &(struct tree_row){.key = (const unsigned char *)""}, &cursor);
+    while (error == 0 && (error = rows_add(&retiring->rows, &cursor.row)) == 0) {
+        error = tree_next(&cursor);
+    }
+    if (error != -ENOENT) {
+        return error;
+    }
+    retiring->fates = calloc(retiring->rows.n + 1, sizeof(*retiring->fates));
+    return retiring->fates != NULL ? 0 : -ENOMEM;
+}
+
+/* Compares the key of row `i` with that of another row. */
+static int order_of(const struct retiring *retiring, size_t i, const struct tree_row *other)
+{
+    struct tree_row row;
+    rows_get(&retiring->rows, i, &row);
+    return tree_compare(&row, other->key, other->key_len, row.revision);
+}
+
+static void successor_note(struct fate *fate, uint64_t revision)
+{
+    fate->until = fate->until == 0 || revision < fate->until ? revision : fate->until;
+    fate->n_later++;
+}
+
+static int volume_follow(struct retiring *retiring, size_t volume)
+{
+    struct tree_cursor cursor;
+    struct tree_row first;
+    rows_get(&retiring->rows, 0, &first);
+    int error = tree_open(retiring->archive, volume, &first, &cursor);
+    for (size_t i = 0; error == 0 && i < retiring->rows.n;) {
+        const int order = order_of(retiring, i, &cursor.row);
+        if (order == 0) {
+            successor_note(&retiring->fates[i], cursor.row.revision);
+        }
+        i += order < 0;
+        error = order >= 0 ? tree_next(&cursor) : 0;
+    }
+    archive_volume_leave(retiring->archive, volume);
+    return error == -ENOENT ? 0 : error;
+}
+
+static void writer_follow(struct retiring *retiring)
+{
+    const struct rows *newest = &retiring->archive->writer.rows;
+    for (size_t k = 0; k < newest->n; k++) {
+        struct tree_row row;
+        size_t low = 0;
+        rows_get(newest, k, &row);
+        for (size_t high = retiring->rows.n; low < high;) {
+            const size_t middle = low + (high - low) / 2;
+            if (order_of(retiring, middle, &row) < 0) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        if (low < retiring->rows.n && order_of(retiring, low, &row) == 0) {
+            successor_note(&retiring->fates[low], row.revision);
+        }
+    }
+}
+
+static int fates_compare(const void *a, const void *b)
+{
+    const struct fate *x = a, *y = b;
+    return (x->revision > y->revision) - (x->revision < y->revision);
+}
+
+/* The newest row of each key has its fate. Completes the others, and sorts them all by revision. */
+static void fates_complete(struct retiring *retiring)
+{
+    for (size_t i = 0; i < retiring->rows.n; i++) {
+        struct fate *fate = &retiring->fates[i];
+        struct tree_row row;
+        rows_get(&retiring->rows, i, &row);
+        if (i > 0 && order_of(retiring, i - 1, &row) == 0) {
+            *fate = (struct fate){.until = fate[-1].revision, .n_later = fate[-1].n_later + 1};
+        }
+        fate->revision = row.revision;
+        fate->row = (uint32_t)i;
+    }
+    qsort(retiring->fates, retiring->rows.n, sizeof(*retiring->fates), fates_compare);
+}
+
+/* The time of the last change in the volume that has this revision. */
+static uint64_t time_of(const struct archive *archive, uint64_t revision)
+{
+    for (size_t i = 0; i < archive->n_volumes; i++) {
+        if (revision <= archive->volumes[i].last_revision) {
+            return archive->volumes[i].last_ms;
+        }
+    }
+    return archive->writer.volume.last_ms;
+}
+
+/* The engine has a version without a successor. A delete only ends the list of a quiet key. */
+static int version_keep(struct past *past, const struct tree_row *row, const struct fate *fate,
+                        uint64_t oldest_ms)
+{
+    struct archive *archive = &past->archive;
+    const struct volume *volume = &archive->volumes[0];
+    const bool deleted = row->command % 2 != 0;
+    const bool is_replaced = !deleted && fate->until > volume->last_revision;
+    const bool is_recent = (deleted || fate->until != 0) && fate->n_later < PAST_QUIET_VERSIONS;
+    const uint64_t ended_ms = is_recent ? time_of(archive, fate->until) : 0;
+    if (!is_replaced && ended_ms <= oldest_ms) {
+        return 0;
+    }
+    struct archive_change version = {
+        .key = row->key,
+        .key_len = row->key_len,
+        .revision = row->revision,
+        .until = fate->until != 0 ? fate->until : archive->writer.place.revision + 1};
+    int error = entry_change(&archive->reader, volume, row, &version.entry);
+    error = error == 0 && is_replaced ? past_keep_replaced(past, &version) : error;
+    return error == 0 && ended_ms > oldest_ms
+               ? past_keep_quiet(past, &version, fate->n_later, ended_ms)
+               : error;
+}
+
+int past_retire(struct past *past, uint64_t oldest_ms)
+{
+    struct retiring retiring = {.archive = &past->archive};
+    int error = rows_load(&retiring);
+    for (size_t i = 1; i < past->archive.n_volumes && retiring.rows.n > 0 && error == 0; i++) {
+        error = volume_follow(&retiring, i);
+    }
+    if (error == 0) {
+        writer_follow(&retiring);
+        fates_complete(&retiring);
+    }
+    for (size_t i = 0; i < retiring.rows.n && error == 0; i++) {
+        struct tree_row row;
+        rows_get(&retiring.rows, retiring.fates[i].row, &row);
+        error = version_keep(past, &row, &retiring.fates[i], oldest_ms);
+    }
+    rows_free(&retiring.rows);
+    free(retiring.fates);
+    return error;
+}

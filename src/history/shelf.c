@@ -1,0 +1,260 @@
+/* See shelf.h. */
+#include "history/shelf.h"
+
+#include "command/compression.h"
+#include "command/varint.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Versions are compressed together up to this size. A look-up reads all of them. */
+#define ENTRY_BYTES (32u << 10)
+
+#define NUMBERS(X)                                                                                 \
+    X(entry.time_ms)                                                                               \
+    X(entry.put.created)                                                                           \
+    X(entry.put.version)                                                                           \
+    X(entry.put.claims.lease)                                                                      \
+    X(entry.put.claims.holder)                                                                     \
+    X(entry.put.claims.lock_index)                                                                 \
+    X(entry.put.claims.lock_token)
+
+#define FACTS_BYTES_MAX                                                                            \
+    (13 * VARINT_BYTES_MAX + COMMAND_AUTHOR_BYTES_MAX + COMMAND_ADDRESS_BYTES +                    \
+     COMMAND_USER_BYTES_MAX)
+
+/* ---- The folder ---- */
+
+static int archive_make(struct shelf *shelf)
+{
+    shelf->is_open = true;
+    return archive_open(&shelf->archive, &shelf->options);
+}
+
+int shelf_open(struct shelf *shelf, const struct archive_options *options, const char *name)
+{
+    if (asprintf(&shelf->directory, "%s/%s", options->directory, name) < 0) {
+        shelf->directory = NULL;
+        return -ENOMEM;
+    }
+    shelf->options = *options;
+    shelf->options.directory = shelf->directory;
+    return access(shelf->directory, F_OK) == 0 ? archive_make(shelf) : errno == ENOENT ? 0 : -errno;
+}
+
+void shelf_close(struct shelf *shelf)
+{
+    if (shelf->is_open) {
+        archive_close(&shelf->archive);
+    }
+    command_compressor_free(shelf->compressor);
+    free(shelf->entry);
+    free(shelf->directory);
+    *shelf = (struct shelf){0};
+}
+
+/* ---- Adding ---- */
+
+static unsigned char *text_put(unsigned char *at, const void *text, size_t n)
+{
+    at = varint_put(at, n);
+    return n > 0 ? mempcpy(at, text, n) : at;
+}
+
+static size_t facts_write(const struct archive_change *version,
+                          unsigned char bytes[FACTS_BYTES_MAX])
+{
+    const struct command_signature *signature = &version->entry.signature;
+    unsigned char *at = varint_put(varint_put(bytes, version->revision), version->until);
+    at = varint_put(at, version->entry.op.type == COMMAND_OP_DELETE);
+#define X(member) at = varint_put(at, version->member);
+    NUMBERS(X)
+#undef X
+    at = text_put(at, version->entry.author, version->entry.author_len);
+    at = text_put(at, signature->address, signature->address != NULL ? COMMAND_ADDRESS_BYTES : 0);
+    return (size_t)(text_put(at, signature->user, signature->user_len) - bytes);
+}
+
+static size_t entry_bytes(const struct shelf *shelf)
+{
+    return shelf->writer.next != NULL ? (size_t)(shelf->writer.next - shelf->entry) : 0;
+}
+
+static int entry_end(struct shelf *shelf)
+{
+    struct log_entry entry = {
+        .type = shelf->options.command_type, .payload = shelf->entry, .bytes = entry_bytes(shelf)};
+    const void *compressed;
+    if (entry.bytes == 0) {
+        return 0;
+    }
+    command_entry_end(&shelf->writer);
+    shelf->writer.next = NULL;
+    shelf->compressor = shelf->compressor != NULL ? shelf->compressor : command_compressor_new();
+    const size_t bytes =
+        shelf->compressor != NULL
+            ? command_entry_compress(shelf->compressor, entry.payload, entry.bytes, &compressed)
+            : 0;
+    if (bytes > 0) {
+        entry.payload = compressed;
+        entry.bytes = bytes;
+    }
+    const int error = shelf->is_open ? 0 : archive_make(shelf);
+    return error == 0 ? archive_add_puts(&shelf->archive, &entry) : error;
+}
+
+int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_t stamp)
+{
+    unsigned char facts[FACTS_BYTES_MAX];
+    const struct command_op *op = &version->entry.op;
+    struct command_op ops[2] = {{.value = facts, .value_len = facts_write(version, facts)},
+                                {.value = op->value,
+                                 .value_len = op->value_len,
+                                 .flags = op->flags,
+                                 .expires_ms = op->expires_ms}};
+    for (size_t i = 0; i < 2; i++) {
+        ops[i].type = COMMAND_OP_PUT;
+        ops[i].key = version->key;
+        ops[i].key_len = version->key_len;
+    }
+    const size_t bytes = command_size(COMMAND_WRITE, ops, 2);
+    const size_t item_bytes = command_entry_item_size(bytes);
+    int error = entry_bytes(shelf) + item_bytes > ENTRY_BYTES ? entry_end(shelf) : 0;
+    if (error == 0 && entry_bytes(shelf) == 0) {
+        error = rows_reserve((void **)&shelf->entry, &shelf->capacity, command_entry_begin_size(),
+                             item_bytes > ENTRY_BYTES ? item_bytes : ENTRY_BYTES, 1);
+    }
+    void *command = error == 0 ? malloc(bytes) : NULL;
+    if (command == NULL) {
+        return error != 0 ? error : -ENOMEM;
+    }
+    if (entry_bytes(shelf) == 0) {
+        command_entry_begin(&shelf->writer, shelf->entry);
+    }
+    command_encode(COMMAND_WRITE, ops, 2, stamp, command);
+    command_entry_add(&shelf->writer, command, bytes);
+    free(command);
+    return 0;
+}
+
+/* Whether the volume that is being written has versions. */
+static bool has_begun(const struct shelf *shelf)
+{
+    return shelf->is_open && shelf->archive.writer.rows.n > 0;
+}
+
+int shelf_sync(struct shelf *shelf, bool finish)
+{
+    const struct writer *writer = &shelf->archive.writer;
+    const int error = entry_end(shelf);
+    free(shelf->entry); /* A value may be large */
+    shelf->entry = NULL;
+    shelf->capacity = 0;
+    if (error != 0 || !has_begun(shelf)) {
+        return error;
+    }
+    return finish                                 ? archive_finish(&shelf->archive)
+           : writer->synced < writer->place.index ? archive_sync(&shelf->archive)
+                                                  : 0;
+}
+
+/* ---- Removing ---- */
+
+int shelf_shrink(struct shelf *shelf)
+{
+    struct archive *archive = &shelf->archive;
+    if (shelf->is_open && archive->n_volumes > 0) {
+        return archive_remove_oldest(archive);
+    }
+    const struct history_place place = archive->writer.place;
+    shelf->writer.next = NULL;
+    return has_begun(shelf) ? archive_restart(archive, &place) : 0;
+}
+
+int shelf_expire(struct shelf *shelf, uint64_t stamp_max)
+{
+    const struct archive *archive = &shelf->archive;
+    int error = entry_end(shelf);
+    while (error == 0 && shelf_bytes(shelf) > 0 &&
+           (archive->n_volumes > 0 ? archive->volumes : &archive->writer.volume)->last_ms <=
+               stamp_max) {
+        error = shelf_shrink(shelf);
+    }
+    return error;
+}
+
+uint64_t shelf_bytes(const struct shelf *shelf)
+{
+    const bool has_files = has_begun(shelf) || (shelf->is_open && shelf->archive.n_volumes > 0);
+    return entry_bytes(shelf) + (has_files ? archive_bytes(&shelf->archive) : 0);
+}
+
+/* ---- Finding ---- */
+
+/* Returns NULL for an empty text. Sets *at to NULL if the text is longer than `most`, or cut off. */
+static const void *text_get(const unsigned char **at, const unsigned char *end, size_t most,
+                            size_t *ret_n)
+{
+    *ret_n = *at != NULL ? (size_t)varint_get(at, end) : 0;
+    const unsigned char *text = *at;
+    *at = text != NULL && *ret_n <= most && *ret_n <= (size_t)(end - text) ? text + *ret_n : NULL;
+    return *ret_n > 0 ? text : NULL;
+}
+
+static bool facts_read(const struct command_op *facts, struct archive_change *version)
+{
+    const unsigned char *at = facts->value, *end = at + facts->value_len;
+    struct entry_change *entry = &version->entry;
+    size_t address_len;
+    version->revision = varint_get(&at, end);
+    version->until = varint_get(&at, end);
+    entry->op.type = varint_get(&at, end) != 0 ? COMMAND_OP_DELETE : COMMAND_OP_PUT;
+#define X(member) version->member = varint_get(&at, end);
+    NUMBERS(X)
+#undef X
+    entry->put.flags = entry->op.flags;
+    entry->author = text_get(&at, end, COMMAND_AUTHOR_BYTES_MAX, &entry->author_len);
+    entry->signature.address = text_get(&at, end, COMMAND_ADDRESS_BYTES, &address_len);
+    entry->signature.user = text_get(&at, end, COMMAND_USER_BYTES_MAX, &entry->signature.user_len);
+    return at == end && address_len % COMMAND_ADDRESS_BYTES == 0;
+}
+
+struct search {
+    uint64_t before, place;
+    archive_visit visit;
+    void *context;
+};
+
+static int command_visit(void *context, const struct archive_change *found)
+{
+    struct search *search = context;
+    struct command_view command = found->entry.command;
+    struct archive_change version = {
+        .key = found->key, .key_len = found->key_len, .entry.op = found->entry.op};
+    struct command_op facts;
+    command_view_next(&command, &facts);
+    if (!facts_read(&facts, &version)) {
+        return -EBADMSG;
+    }
+    if (version.revision >= search->before) {
+        return 0;
+    }
+    search->place = found->revision + 1;
+    const int error = search->visit(search->context, &version);
+    return error < 0 ? error : 1;
+}
+
+int shelf_find(struct shelf *shelf, const void *key, size_t key_len, uint64_t before,
+               uint64_t *place, archive_visit visit, void *context)
+{
+    struct search search = {.before = before, .visit = visit, .context = context};
+    const int error =
+        shelf->is_open && *place > 0
+            ? archive_versions(&shelf->archive, key, key_len, *place, command_visit, &search)
+            : 0;
+    *place = search.place;
+    return error;
+}

@@ -1,0 +1,180 @@
+/* Versions that were written before the history begins: a change of the history has replaced them, or their key is
+ * quiet. */
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/random.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define VALUE_BYTES 8192
+
+static const char *const flags[] = {"--history-bytes=2MiB", "--hot-bytes=1MiB", "--warm-bytes=1MiB",
+                                    "--flush-interval=50ms", NULL};
+
+/* Valid until the next call. */
+static const char *value_of(uint64_t seed, size_t bytes)
+{
+    static char value[8 * VALUE_BYTES];
+    random_text(seed, value, bytes);
+    return value;
+}
+
+/* The caller frees the body. */
+static char *ask(struct cluster *cluster, const char *method, const char *path, const char *body)
+{
+    struct http_answer answer;
+    http_run(
+        &(struct http_request){
+            .method = method, .address = cluster_address(cluster, 0), .path = path, .body = body},
+        &answer);
+    if (answer.status != 200) {
+        fail_msg("%s %s: %ld %s", method, path, answer.status, answer.body);
+    }
+    char *copy = strdup(answer.body);
+    http_free(&answer);
+    return copy;
+}
+
+static uint64_t number_after(char *text, const char *name)
+{
+    const char *at = strstr(text, name);
+    assert_non_null(at);
+    const uint64_t number = strtoull(at + strlen(name), NULL, 10);
+    free(text);
+    return number;
+}
+
+static uint64_t put(struct cluster *cluster, const char *prefix, size_t key, const char *value)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/key/%s%zu", prefix, key);
+    return number_after(ask(cluster, "PUT", path, value), "\"revision\":");
+}
+
+static void expect_at(struct cluster *cluster, const char *prefix, size_t key, uint64_t revision,
+                      const char *value)
+{
+    char path[96];
+    snprintf(path, sizeof(path), "/key/%s%zu?raw&revision=%" PRIu64, prefix, key, revision);
+    char *found = ask(cluster, "GET", path, NULL);
+    assert_string_equal(found, value);
+    free(found);
+}
+
+static uint64_t oldest_of(struct cluster *cluster)
+{
+    return number_after(ask(cluster, "GET", "/metrics", NULL), "\ntierkv_history_oldest_revision ");
+}
+
+/* Writes more than the history holds, to that many keys in turn. */
+static void history_flood(struct cluster *cluster, size_t n_keys)
+{
+    const uint64_t last = cluster_status_number(cluster, 0, "revision");
+    for (size_t i = 0; i < 80; i++) {
+        put(cluster, "busy/", i % n_keys, value_of(last + i, 8 * VALUE_BYTES));
+    }
+    WAIT_UNTIL(oldest_of(cluster) > last + 1);
+}
+
+static void cold_values_that_are_deleted_can_be_read_also_after_a_crash(void **state)
+{
+    enum { KEYS = 300, DELETED = 100 };
+    struct cluster *cluster = cluster_start(1, flags);
+    char path[96];
+    for (size_t i = 0; i < KEYS; i++) {
+        put(cluster, i < DELETED ? "gone/" : "stays/", i, value_of(i, VALUE_BYTES));
+    }
+    WAIT_UNTIL(number_after(ask(cluster, "GET", "/metrics", NULL),
+                            "\ntierkv_tiers_demoted_keys_total ") > DELETED);
+    history_flood(cluster, 1);
+    cluster_node_stop(cluster, 0); /* Nothing is in memory */
+    cluster_node_run(cluster, 0);
+    const uint64_t before = cluster_status_number(cluster, 0, "revision");
+    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
+    for (int round = 0; round < 2; round++) {
+        cluster_node_kill(cluster, 0);
+        cluster_node_run(cluster, 0);
+        for (size_t i = 0; i < DELETED; i++) {
+            expect_at(cluster, "gone/", i, before, value_of(i, VALUE_BYTES));
+        }
+    }
+    snprintf(path, sizeof(path), "/key?prefix=gone/&revision=%" PRIu64, before);
+    char *list = ask(cluster, "GET", path, NULL);
+    assert_non_null(strstr(list, "\"gone/99\""));
+    free(list);
+    cluster_stop(cluster);
+}
+
+/* Replaced versions lie in the archive, in a volume that goes just then, or in any tier. */
+static void each_write_leaves_the_version_before_it(void **state)
+{
+    enum { KEYS = 150 };
+    struct cluster *cluster = cluster_start(1, flags);
+    struct random random = random_new();
+    uint64_t seeds[KEYS] = {0};
+    const uint64_t end_ms = clock_now_ms() + WAIT_MS_MAX;
+    for (uint64_t seed = 1; seed < 800 || (seed % 50 != 0 || oldest_of(cluster) < 400); seed++) {
+        assert_true(clock_now_ms() < end_ms);
+        const size_t key = random_below(&random, KEYS);
+        const uint64_t revision = put(cluster, "", key, value_of(seed, VALUE_BYTES));
+        if (seeds[key] != 0) {
+            expect_at(cluster, "", key, revision - 1, value_of(seeds[key], VALUE_BYTES));
+        }
+        seeds[key] = seed;
+    }
+    cluster_stop(cluster);
+}
+
+static void quiet_keys_keep_their_last_versions_beside_busy_ones(void **state)
+{
+    enum { VERSIONS = 12, KEPT = 10, BUSY = 8 };
+    struct cluster *cluster = cluster_start(1, flags);
+    uint64_t revisions[VERSIONS], twice[2];
+    char path[96];
+    for (size_t i = 0; i < VERSIONS; i++) {
+        revisions[i] = put(cluster, "often/", 0, value_of(i, 20));
+        twice[i > 0] = i < 2 ? put(cluster, "twice/", 0, value_of(i, 20)) : twice[1];
+    }
+    for (size_t i = 0; i < (size_t)BUSY * VERSIONS; i++) {
+        put(cluster, "busy/", i % BUSY, "");
+    }
+    history_flood(cluster, 1);
+    for (size_t i = VERSIONS - KEPT; i < VERSIONS; i++) {
+        expect_at(cluster, "often/", 0, revisions[i], value_of(i, 20));
+    }
+    snprintf(path, sizeof(path), "/key/often/0?revision=%" PRIu64, revisions[0]);
+    assert_int_equal(http_get_status(cluster_address(cluster, 0), path), 410);
+
+    /* The list begins with the present version, which only the engine has. */
+    assert_int_equal(
+        number_after(ask(cluster, "GET", "/history/often/0?limit=3", NULL), "\"next\":"),
+        revisions[VERSIONS - 3]);
+    assert_int_equal(number_after(ask(cluster, "GET", "/history/often/0", NULL), "\"revision\":"),
+                     revisions[VERSIONS - 1]);
+
+    /* These keys want the room, too, but are written more often. */
+    for (int round = 0; round < 3; round++) {
+        history_flood(cluster, BUSY);
+    }
+    expect_at(cluster, "twice/", 0, twice[0], value_of(0, 20));
+    WAIT_UNTIL(number_after(ask(cluster, "GET", "/metrics", NULL), "\ntierkv_history_bytes ") <=
+               2 << 20);
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(cold_values_that_are_deleted_can_be_read_also_after_a_crash,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(each_write_leaves_the_version_before_it, cluster_teardown),
+        cmocka_unit_test_teardown(quiet_keys_keep_their_last_versions_beside_busy_ones,
+                                  cluster_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
