@@ -8,16 +8,19 @@
 #include "lib/wait.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <openssl/ssl.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 
-#define CHECK   "/v1/agent/check/"
-#define SERVICE "/v1/agent/service/register"
-#define PASSES  "tierkv_check_runs_total{result=\"passing\"}"
-#define EVERY   "'Interval':'1s','Timeout':'2m'"
+#define CHECK    "/v1/agent/check/"
+#define SERVICE  "/v1/agent/service/register"
+#define PASSES   "tierkv_check_runs_total{result=\"passing\"}"
+#define EVERY    "'Interval':'1s','Timeout':'2m'"
+#define RUNS_MAX 64 /* At a time, if a node may open 1024 files */
 
 /* ---- The targets ---- */
 
@@ -88,6 +91,7 @@ static int start(void **state)
     char flag[64];
     temp_folder_set_up(state);
     signal(SIGPIPE, SIG_IGN);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){1024, 1024}), 0);
     setenv("SSL_CERT_FILE", certificates_authority(temp_folder, "ca").certificate, 1);
     const struct certificate_files files = certificates_make(
         temp_folder, (struct certificate_options){.kind = CERTIFICATE_NODE,
@@ -252,6 +256,31 @@ static void a_silent_target_holds_up_nobody_and_loses_its_service(void **state)
     close(listener);
 }
 
+static void further_checks_wait_for_a_place(void **state)
+{
+    static char body[16384] = "{'Name':'web','Checks':[null";
+    const unsigned silent = port_free();
+    const int listener = listener_open("127.0.0.1", silent);
+    int connections[RUNS_MAX];
+    char *end = body + strlen(body);
+    assert_int_equal(fcntl(listener, F_SETFL, O_NONBLOCK), 0);
+    for (int i = 0; i < 2 * RUNS_MAX; i++) {
+        end = stpcpy(end, text_of(",{'HTTP':'http://127.0.0.1:%u/'," EVERY "}", silent));
+    }
+    stpcpy(end, "]}");
+    naming_register(body);
+    for (int i = 0; i < RUNS_MAX; i++) {
+        WAIT_UNTIL((connections[i] = accept(listener, NULL, NULL)) >= 0);
+    }
+    close(connections[0]);
+    WAIT_UNTIL((connections[0] = accept(listener, NULL, NULL)) >= 0);
+    assert_int_equal(accept(listener, NULL, NULL), -1);
+    for (int i = 0; i < RUNS_MAX; i++) {
+        close(connections[i]);
+    }
+    close(listener);
+}
+
 static void registering_again_keeps_the_status_or_replaces_the_checks(void **state)
 {
     char body[256];
@@ -348,6 +377,7 @@ int main(void)
         CLEARED(tcp_and_grpc_are_checked),
         CLEARED(certificates_are_verified_unless_that_is_turned_off),
         CLEARED(a_silent_target_holds_up_nobody_and_loses_its_service),
+        CLEARED(further_checks_wait_for_a_place),
         CLEARED(registering_again_keeps_the_status_or_replaces_the_checks),
         CLEARED(a_check_calls_only_its_client_and_the_networks_of_the_setting),
         CLEARED(refusals_name_their_cause),
