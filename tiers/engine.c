@@ -280,7 +280,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     if (error) {
         return error;
     }
-    if (!engine_key_valid(space, key, key_len) || value_len > TIERS_VALUE_BYTES_MAX ||
+    if (!engine_key_valid(tiers, space, key, key_len) || value_len > TIERS_VALUE_BYTES_MAX ||
         (value == NULL && value_len > 0) || meta.mod_revision > tiers->applying.revision) {
         return TIERS_INVALID;
     }
@@ -344,7 +344,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     if (error) {
         return error;
     }
-    if (!engine_key_valid(space, key, key_len) || revision > tiers->applying.revision) {
+    if (!engine_key_valid(tiers, space, key, key_len) || revision > tiers->applying.revision) {
         return TIERS_INVALID;
     }
     uint64_t hash = record_key_hash(space, key, key_len);
@@ -390,7 +390,7 @@ int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *k
 int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  struct tiers_meta *ret_meta, struct tiers_claims *ret_claims)
 {
-    if (!engine_key_valid(space, key, key_len)) {
+    if (!engine_key_valid(tiers, space, key, key_len)) {
         return TIERS_INVALID;
     }
     struct engine_current now;

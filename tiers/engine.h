@@ -212,10 +212,18 @@ static inline bool engine_seldom(const struct tiers *tiers, unsigned heat)
     return heat < atomic_load_explicit(&tiers->admit_heat_min, memory_order_relaxed);
 }
 
-static inline bool engine_key_valid(enum tiers_space space, const void *key, size_t key_len)
+/* Whether a key or a bound may be so long. Any thread. */
+static inline bool engine_key_fits(const struct tiers *tiers, size_t key_len)
+{
+    return key_len <= TIERS_KEY_BYTES_MAX ||
+           (tiers->options.long_keys && key_len <= TIERS_LONG_KEY_BYTES_MAX);
+}
+
+static inline bool engine_key_valid(const struct tiers *tiers, enum tiers_space space,
+                                    const void *key, size_t key_len)
 {
     return (space == TIERS_SPACE_USER || space == TIERS_SPACE_SYSTEM) && key != NULL &&
-           key_len >= 1 && key_len <= TIERS_KEY_BYTES_MAX;
+           key_len >= 1 && engine_key_fits(tiers, key_len);
 }
 
 /* The present version of a key. If it does not exist, the other fields are zero. */

@@ -90,9 +90,10 @@ static const struct policy_type *policy_first(const struct tiers_options *option
 
 static bool keep_warm_is_valid(const struct tiers_options *options)
 {
+    const size_t len_max = options->long_keys ? TIERS_LONG_KEY_BYTES_MAX : TIERS_KEY_BYTES_MAX;
     for (size_t i = 0; i < options->n_keep_warm; i++) {
         if (options->keep_warm == NULL || options->keep_warm[i].len < 1 ||
-            options->keep_warm[i].len > TIERS_KEY_BYTES_MAX) {
+            options->keep_warm[i].len > len_max) {
             return false;
         }
     }
@@ -122,7 +123,7 @@ static int options_complete(struct tiers_options *options, char *error_text, siz
     } else if (policy_first(options) == NULL) {
         problem = "no eviction policy has the given name";
     } else if (!keep_warm_is_valid(options)) {
-        problem = "each prefix of keep_warm must have 1 to 511 bytes";
+        problem = "each prefix of keep_warm must have 1 to 511 bytes, or 2048 with long_keys";
     } else if (options->placement != NULL &&
                placement_rule_find(options->placement) == PLACEMENT_RULES) {
         problem = "no placement rule has the given name";
@@ -380,6 +381,25 @@ static int fetching_open(struct tiers *tiers)
                : fetcher_open(tiers, options->warm_dir, &tiers->fetcher);
 }
 
+static int index_accept(const struct tiers *tiers, char *error_text, size_t error_text_size)
+{
+    struct warm_usage usage;
+    warm_usage(tiers->warm, &usage);
+    if (!warm_adds_up(tiers->warm)) {
+        error_text_print(error_text, error_text_size,
+                         "%s/data.mdb is damaged: its keys do not match the state hash",
+                         tiers->options.warm_dir);
+        return TIERS_CORRUPT;
+    }
+    if (usage.long_keys > 0 && !tiers->options.long_keys) {
+        error_text_print(error_text, error_text_size,
+                         "%s/data.mdb has keys of more than 511 bytes: set the option long_keys",
+                         tiers->options.warm_dir);
+        return TIERS_VERSION;
+    }
+    return 0;
+}
+
 static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_size)
 {
     struct tiers_options *options = &tiers->options;
@@ -397,11 +417,8 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
         error = warm_open(options->warm_dir, options->warm_map_bytes, options->warm_check_bytes_max,
                           &tiers->warm, error_text, error_text_size);
     }
-    if (error == 0 && !warm_adds_up(tiers->warm)) {
-        error_text_print(error_text, error_text_size,
-                         "%s/data.mdb is damaged: its keys do not match the state hash",
-                         options->warm_dir);
-        error = TIERS_CORRUPT;
+    if (error == 0) {
+        error = index_accept(tiers, error_text, error_text_size);
     }
     if (error == 0) {
         if (!options->compression_deferred) {

@@ -125,7 +125,7 @@ static bool keys_reserve(struct tiers_preload *preload, size_t more_bytes)
     if (preload->key_bytes + more_bytes < preload->key_bytes_capacity) {
         return true;
     }
-    const size_t capacity = 2 * preload->key_bytes_capacity + 4 * (size_t)TIERS_KEY_BYTES_MAX;
+    const size_t capacity = 2 * preload->key_bytes_capacity + 4 * (size_t)TIERS_LONG_KEY_BYTES_MAX;
     unsigned char *keys = realloc(preload->keys, capacity);
     if (keys == NULL) {
         return false;
@@ -291,7 +291,7 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
 {
     const bool is_needed = tiers_preload_is_needed(preload);
     if ((!is_needed && ++preload->sample_turn % SAMPLE_KEYS != 0) ||
-        !engine_key_valid(space, key, key_len)) {
+        !engine_key_valid(preload->tiers, space, key, key_len)) {
         return false;
     }
     const uint64_t hash = record_key_hash(space, key, key_len);
@@ -324,7 +324,8 @@ bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, 
                          size_t from_len, const void *to, size_t to_len, uint32_t keys_max)
 {
     if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) ||
-        from_len > TIERS_KEY_BYTES_MAX || to_len > TIERS_KEY_BYTES_MAX || keys_max == 0) {
+        !engine_key_fits(preload->tiers, from_len) || !engine_key_fits(preload->tiers, to_len) ||
+        keys_max == 0) {
         return false;
     }
     if (!tiers_preload_is_needed(preload)) {

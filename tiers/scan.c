@@ -42,7 +42,7 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
     struct warm_read *snapshot = NULL;
     struct rows rows;
     if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) ||
-        from_len > TIERS_KEY_BYTES_MAX || to_len > TIERS_KEY_BYTES_MAX) {
+        !engine_key_fits(tiers, from_len) || !engine_key_fits(tiers, to_len)) {
         return TIERS_INVALID;
     }
     /* Outside a group the mover may close the active generation. */

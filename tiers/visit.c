@@ -10,7 +10,7 @@
 
 /* Replaces `key` by the next one in key order. *key_len is 0 before the first. */
 static int key_after(struct warm_read *read, enum tiers_space space,
-                     unsigned char key[TIERS_KEY_BYTES_MAX], size_t *key_len)
+                     unsigned char key[TIERS_LONG_KEY_BYTES_MAX], size_t *key_len)
 {
     int error = warm_read_begin(read);
     if (error) {
@@ -21,7 +21,7 @@ static int key_after(struct warm_read *read, enum tiers_space space,
     struct warm_item item;
     error = warm_next(read, space, *key_len > 0 ? key : NULL, *key_len, &next, &next_len, &item);
     if (error == 0) {
-        assert(next_len <= TIERS_KEY_BYTES_MAX);
+        assert(next_len <= TIERS_LONG_KEY_BYTES_MAX);
         memcpy(key, next, next_len);
         *key_len = next_len;
     }
@@ -35,7 +35,7 @@ static int keys_visit(struct warm_read *read, struct tiers_reader *reader, enum 
                       int (*visit)(void *context, const struct tiers_record *record), void *context,
                       int *ret_stopped)
 {
-    unsigned char key[TIERS_KEY_BYTES_MAX] = {0};
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX] = {0};
     size_t key_len = 0;
     int error = 0;
     while (*ret_stopped == 0 && (error = key_after(read, space, key, &key_len)) == 0) {

@@ -59,7 +59,7 @@ static void fuzz_decode(const unsigned char *bytes, size_t n_bytes)
     if (cold_record_decode(codec, bytes, n_bytes, dictionary, &item) != 0) {
         return;
     }
-    assert(item.key_len >= 1 && item.key_len <= TIERS_KEY_BYTES_MAX);
+    assert(item.key_len >= 1 && item.key_len <= TIERS_LONG_KEY_BYTES_MAX);
     assert(item.value_len <= TIERS_VALUE_BYTES_MAX);
     unsigned char *value = copy(item.value, item.value_len);
     item.value = value;
@@ -85,7 +85,7 @@ static void fuzz_decode_repaired(const unsigned char *bytes, size_t n_bytes)
     little_endian_put(record, COLD_RECORD_MAGIC, 4);
     record[4] = COLD_RECORD_FORMAT;
     little_endian_put(record + 20, (record[5] & 2) != 0 ? dictionary->id : 0, 4);
-    size_t key_len = 1 + little_endian_get(record + 8, 2) % TIERS_KEY_BYTES_MAX;
+    size_t key_len = 1 + little_endian_get(record + 8, 2) % TIERS_LONG_KEY_BYTES_MAX;
     size_t body = record_bytes - COLD_RECORD_HEADER_BYTES;
     little_endian_put(record + 8, key_len, 2);
     if (key_len <= body) {

@@ -60,10 +60,10 @@ uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, 
                        size_t value_len, const struct tiers_meta *meta,
                        const struct tiers_claims *claims)
 {
-    unsigned char header[DIGEST_HEADER_BYTES + TIERS_KEY_BYTES_MAX + DIGEST_CLAIMS_BYTES];
+    unsigned char header[DIGEST_HEADER_BYTES + TIERS_LONG_KEY_BYTES_MAX + DIGEST_CLAIMS_BYTES];
     unsigned char *end = header;
 
-    assert(key_len <= TIERS_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX);
+    assert(key_len <= TIERS_LONG_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX);
     end = append_little_endian(end, (uint64_t)space, 1);
     end = append_little_endian(end, key_len, 2);
     end = append_little_endian(end, value_len, 4);
@@ -96,7 +96,8 @@ static struct tiers_record_tail *mutable_tail(struct tiers_record *record)
 static struct tiers_record *record_allocate(enum tiers_space space, const void *key, size_t key_len,
                                             size_t value_len, bool has_claims)
 {
-    assert(key_len > 0 && key_len <= TIERS_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX);
+    assert(key_len > 0 && key_len <= TIERS_LONG_KEY_BYTES_MAX &&
+           value_len <= TIERS_VALUE_BYTES_MAX);
     struct hot_entry *entry =
         malloc(sizeof(*entry) + sizeof(struct tiers_record) + key_len + value_len +
                _Alignof(struct tiers_record_tail) - 1 + sizeof(struct tiers_record_tail) +
@@ -168,7 +169,7 @@ const struct tiers_record *tiers_record_make(const void *key, size_t key_len, co
                                              const struct tiers_claims *claims)
 {
     bool valid =
-        key_len >= 1 && key_len <= TIERS_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX;
+        key_len >= 1 && key_len <= TIERS_LONG_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX;
     return valid ? record_new(TIERS_SPACE_USER, key, key_len, value, value_len, meta, claims)
                  : NULL;
 }

@@ -23,7 +23,7 @@ static inline bool record_claimed(const struct tiers_claims *claims)
 
 /* Makes a record with one reference. Copies the bytes and computes the digest. Returns NULL if out
  * of memory. `value` may be NULL if value_len is 0, and `claims` if there are none. Here and below the caller has checked the
- * sizes: key_len is 1 to TIERS_KEY_BYTES_MAX, value_len at most TIERS_VALUE_BYTES_MAX. */
+ * sizes: key_len is 1 to TIERS_LONG_KEY_BYTES_MAX, value_len at most TIERS_VALUE_BYTES_MAX. */
 struct tiers_record *record_new(enum tiers_space space, const void *key, size_t key_len,
                                 const void *value, size_t value_len, const struct tiers_meta *meta,
                                 const struct tiers_claims *claims);

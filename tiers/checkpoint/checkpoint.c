@@ -83,6 +83,9 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
 /* The lowest one, so that earlier releases read what they can. */
 static uint64_t version_needed(const struct warm_copy *copy)
 {
+    if (warm_copy_has_long_keys(copy)) {
+        return CHECKPOINT_VERSION_LONG_KEYS;
+    }
     if (warm_copy_has_frames(copy)) {
         return CHECKPOINT_VERSION_FRAMES;
     }

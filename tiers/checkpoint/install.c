@@ -68,7 +68,7 @@ static int begin_read(struct install *install)
         return fail(install, TIERS_CORRUPT, "the received data is not a checkpoint");
     }
     uint64_t version = little_endian_get(in + 8, 8);
-    if (version < CHECKPOINT_VERSION || version > CHECKPOINT_VERSION_FRAMES) {
+    if (version < CHECKPOINT_VERSION || version > CHECKPOINT_VERSION_LONG_KEYS) {
         return fail(install, TIERS_VERSION, "the checkpoint has the unknown version %llu",
                     (unsigned long long)version);
     }

@@ -364,7 +364,7 @@ int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key
     if (cold->failure != 0) {
         return cold->failure;
     }
-    if (key_len < 1 || key_len > TIERS_KEY_BYTES_MAX || value_len > TIERS_VALUE_BYTES_MAX) {
+    if (key_len < 1 || key_len > TIERS_LONG_KEY_BYTES_MAX || value_len > TIERS_VALUE_BYTES_MAX) {
         return TIERS_INVALID;
     }
 

@@ -159,7 +159,7 @@ static size_t store_value(struct cold_codec *codec, const struct cold_item *item
 size_t cold_record_encode(struct cold_codec *codec, const struct cold_item *item,
                           const struct cold_dictionary *dictionary, unsigned char *bytes)
 {
-    assert(item->key_len >= 1 && item->key_len <= TIERS_KEY_BYTES_MAX);
+    assert(item->key_len >= 1 && item->key_len <= TIERS_LONG_KEY_BYTES_MAX);
     assert(item->value_len <= TIERS_VALUE_BYTES_MAX);
 
     if (item->value_len > COLD_DICTIONARY_VALUE_MAX) {
@@ -207,7 +207,7 @@ static bool header_possible(const struct header *header)
     if (with_dictionary != (header->dictionary != 0)) {
         return false;
     }
-    if (header->key_len < 1 || header->key_len > TIERS_KEY_BYTES_MAX) {
+    if (header->key_len < 1 || header->key_len > TIERS_LONG_KEY_BYTES_MAX) {
         return false;
     }
     if (header->value_len > TIERS_VALUE_BYTES_MAX) {

@@ -8,7 +8,7 @@
  *        5      1  flags: 1 = the stored bytes are a zstd frame; 2 = it needs a dictionary
  *        6      1  space (enum tiers_space)
  *        7      1  0
- *        8      2  key_len, 1 to TIERS_KEY_BYTES_MAX
+ *        8      2  key_len, 1 to TIERS_LONG_KEY_BYTES_MAX
  *       10      2  0
  *       12      4  value_len, 0 to TIERS_VALUE_BYTES_MAX
  *       16      4  stored_len: value_len, or less if compressed
@@ -33,7 +33,7 @@
 #define COLD_RECORD_ALIGN        8
 
 #define COLD_RECORD_BYTES_MAX                                                                      \
-    (((uint64_t)COLD_RECORD_HEADER_BYTES + TIERS_KEY_BYTES_MAX + TIERS_VALUE_BYTES_MAX +           \
+    (((uint64_t)COLD_RECORD_HEADER_BYTES + TIERS_LONG_KEY_BYTES_MAX + TIERS_VALUE_BYTES_MAX +      \
       COLD_RECORD_ALIGN - 1) /                                                                     \
      COLD_RECORD_ALIGN * COLD_RECORD_ALIGN)
 

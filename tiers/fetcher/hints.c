@@ -76,7 +76,7 @@ size_t hint_decode(const unsigned char *bytes, size_t n_bytes, struct hint *ret_
         return 0;
     }
     const size_t key_len = little_endian_get(bytes + 1, 2);
-    if (bytes[0] > HEAT_MAX || key_len < 1 || key_len > TIERS_KEY_BYTES_MAX ||
+    if (bytes[0] > HEAT_MAX || key_len < 1 || key_len > TIERS_LONG_KEY_BYTES_MAX ||
         key_len > n_bytes - HINT_HEAD_BYTES) {
         return 0;
     }

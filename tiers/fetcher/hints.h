@@ -2,7 +2,7 @@
  * contract. Any thread, unless marked otherwise.
  *
  * A batch is "TKVHINT", u8 version (1), and one or more hints. A hint is u8 heat (0 to HEAT_MAX), u16
- * length of the key (little-endian, 1 to TIERS_KEY_BYTES_MAX), and the key. */
+ * length of the key (little-endian, 1 to TIERS_LONG_KEY_BYTES_MAX), and the key. */
 #ifndef TIERS_FETCHER_HINTS_H
 #define TIERS_FETCHER_HINTS_H
 

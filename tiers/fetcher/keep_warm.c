@@ -32,7 +32,7 @@
 
 struct prefix {
     size_t len;
-    unsigned char bytes[TIERS_KEY_BYTES_MAX];
+    unsigned char bytes[TIERS_LONG_KEY_BYTES_MAX];
     /* No key has this prefix, but some would if it were written otherwise: a constant advice */
     const char *_Atomic advice;
     bool advice_told; /* Mover */
@@ -51,7 +51,7 @@ struct keep_warm {
     /* The walk. Only for the fetcher. */
     bool walking;
     size_t at; /* The prefix */
-    unsigned char key[TIERS_KEY_BYTES_MAX];
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len; /* Of the last key under it; 0: none yet */
     struct figures counted;
     uint64_t spent_ms, ended_ms;
@@ -86,7 +86,7 @@ struct keep_warm *keep_warm_new(const struct tiers_key *prefixes, size_t n)
         return NULL;
     }
     for (size_t i = 0; i < n; i++) {
-        assert(prefixes[i].len > 0 && prefixes[i].len <= TIERS_KEY_BYTES_MAX);
+        assert(prefixes[i].len > 0 && prefixes[i].len <= TIERS_LONG_KEY_BYTES_MAX);
         keep->prefixes[i].len = prefixes[i].len;
         memcpy(keep->prefixes[i].bytes, prefixes[i].bytes, prefixes[i].len);
     }
@@ -158,14 +158,14 @@ static bool has_keys(struct warm_read *read, const unsigned char *prefix, size_t
 {
     struct tiers_key key;
     struct warm_item item;
-    return len > 0 && len <= TIERS_KEY_BYTES_MAX &&
+    return len > 0 && len <= TIERS_LONG_KEY_BYTES_MAX &&
            item_next(read, (struct tiers_key){prefix, len}, NULL, &key, &item) == 0;
 }
 
 /* For a prefix without keys. NULL: no usual mistake explains that. */
 static const char *advice_find(struct warm_read *read, const struct prefix *prefix)
 {
-    unsigned char slashed[1 + TIERS_KEY_BYTES_MAX] = {'/'};
+    unsigned char slashed[1 + TIERS_LONG_KEY_BYTES_MAX] = {'/'};
     memcpy(slashed + 1, prefix->bytes, prefix->len);
     if (prefix->bytes[0] == '/' && has_keys(read, prefix->bytes + 1, prefix->len - 1)) {
         return "some do without its first slash";

@@ -85,7 +85,7 @@ static int item_append(struct compact_batch *batch, const struct cold_item *item
 static bool batch_full(const struct compact_batch *batch, uint64_t scanned)
 {
     return batch->n == MOVER_BATCH_ITEMS_MAX || batch->bytes >= MOVER_BATCH_BYTES_MAX ||
-           batch->keys_used + TIERS_KEY_BYTES_MAX > KEY_ARENA_BYTES ||
+           batch->keys_used + TIERS_LONG_KEY_BYTES_MAX > KEY_ARENA_BYTES ||
            scanned >= MOVER_BATCH_BYTES_MAX;
 }
 

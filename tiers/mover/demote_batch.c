@@ -291,7 +291,7 @@ static void hand_move(const struct demote_batch *batch)
     struct demote_hand *hand = &batch->mover->hand;
     if (batch->n > 0) {
         const struct demote_candidate *last = &batch->candidates[batch->n - 1];
-        assert(last->key_len <= TIERS_KEY_BYTES_MAX);
+        assert(last->key_len <= TIERS_LONG_KEY_BYTES_MAX);
         memcpy(hand->key, last->key, last->key_len);
         hand->key_len = last->key_len;
     }
@@ -405,12 +405,13 @@ static int candidate_point(struct warm_write *write, const struct demote_candida
     return warm_put(write, TIERS_SPACE_USER, candidate->key, candidate->key_len, &now);
 }
 
-/* Moves the pointers one by one. */
-static int candidates_point(struct warm_write *write, const struct demote_batch *batch)
+/* Moves the pointers of keys above a length, one by one. */
+static int candidates_point(struct warm_write *write, const struct demote_batch *batch,
+                            size_t above_len)
 {
     int error = 0;
     for (size_t i = 0; i < batch->n && error == 0; i++) {
-        if (batch->candidates[i].chosen) {
+        if (batch->candidates[i].chosen && batch->candidates[i].key_len > above_len) {
             error = candidate_point(write, &batch->candidates[i]);
         }
     }
@@ -480,10 +481,13 @@ int demote_batch_point(const struct demote_batch *batch)
         const struct demote_candidate *first = &batch->candidates[0];
         const struct demote_candidate *last = &batch->candidates[batch->n - 1];
         struct pointing pointing = {.batch = batch};
-        error = warm_repack(write, TIERS_SPACE_USER, first->key, first->key_len, last->key,
-                            last->key_len, item_point, &pointing);
+        error = candidates_point(write, batch, TIERS_KEY_BYTES_MAX);
+        if (error == 0) {
+            error = warm_repack(write, TIERS_SPACE_USER, first->key, first->key_len, last->key,
+                                last->key_len, item_point, &pointing);
+        }
     } else {
-        error = candidates_point(write, batch);
+        error = candidates_point(write, batch, 0);
     }
     return mover_copies_commit(mover, write, error);
 }

@@ -20,7 +20,7 @@ struct mover;
 
 /* Goes round the user keys in key order. Belongs to the preparing thread. */
 struct demote_hand {
-    unsigned char key[TIERS_KEY_BYTES_MAX];
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len; /* 0: at the first key */
     struct controller_histogram histogram;
     struct controller_decision decision; /* The latest one */

@@ -295,7 +295,7 @@ static inline int reader_get(struct tiers_reader *reader, enum tiers_space space
                              size_t key_len, bool may_wait, struct tiers_read *read,
                              const struct tiers_record **ret_record)
 {
-    if (key == NULL || key_len < 1 || key_len > TIERS_KEY_BYTES_MAX) {
+    if (key == NULL || key_len < 1 || !engine_key_fits(reader->tiers, key_len)) {
         return TIERS_INVALID;
     }
     uint64_t ticket = 0;

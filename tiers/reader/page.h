@@ -20,8 +20,8 @@ struct page_query {
         reads_cold; /* Otherwise a value that only the cold disk has ends the page: TIERS_PENDING */
     size_t from_len;
     size_t to_len;
-    unsigned char from[TIERS_KEY_BYTES_MAX];
-    unsigned char to[TIERS_KEY_BYTES_MAX];
+    unsigned char from[TIERS_LONG_KEY_BYTES_MAX];
+    unsigned char to[TIERS_LONG_KEY_BYTES_MAX];
 };
 
 /* A value that is still to be read. */

@@ -37,7 +37,7 @@ struct operation {
     unsigned attempts;
     int status;
     struct tiers_record *record;
-    unsigned char key[TIERS_KEY_BYTES_MAX];
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
 };
 
 /* The reader counts the heat of this many hits together. By then the prefetched counters have

@@ -270,8 +270,9 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
 static int range_begin(struct tiers_reader *reader, struct tiers_range *range, bool reads_cold)
 {
     if ((range->space != TIERS_SPACE_USER && range->space != TIERS_SPACE_SYSTEM) ||
-        range->from_len > TIERS_KEY_BYTES_MAX || range->to_len > TIERS_KEY_BYTES_MAX ||
-        range->keys_max < 1 || range->keys_max > KEYS_MAX || range->done == NULL) {
+        !engine_key_fits(reader->tiers, range->from_len) ||
+        !engine_key_fits(reader->tiers, range->to_len) || range->keys_max < 1 ||
+        range->keys_max > KEYS_MAX || range->done == NULL) {
         return TIERS_INVALID;
     }
     if (reader->ranges.n[reads_cold] == RANGES_MAX) {

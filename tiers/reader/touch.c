@@ -8,7 +8,7 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
                       size_t key_len, struct tiers_read *read,
                       const struct tiers_record **ret_record)
 {
-    if (key == NULL || key_len < 1 || key_len > TIERS_KEY_BYTES_MAX) {
+    if (key == NULL || key_len < 1 || !engine_key_fits(reader->tiers, key_len)) {
         return TIERS_INVALID;
     }
     /* The usual look-up would tell the eviction policy of a hit. */
@@ -113,7 +113,7 @@ void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
 
     reader->touch.done = touch_done;
     for (size_t i = 0; i < n; i++) {
-        if (accesses[i].key_len >= 1 && accesses[i].key_len <= TIERS_KEY_BYTES_MAX) {
+        if (accesses[i].key_len >= 1 && engine_key_fits(reader->tiers, accesses[i].key_len)) {
             key_touch(reader, space, &accesses[i]);
         }
     }

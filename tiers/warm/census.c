@@ -53,7 +53,7 @@ static bool census_decode(const MDB_val *row, uint64_t transaction, struct warm_
 {
     const unsigned char *in = row->mv_data;
     size_t n = row->mv_size - CHECK_BYTES;
-    if (row->mv_size < HAND_AT + CHECK_BYTES || n > HAND_AT + TIERS_KEY_BYTES_MAX ||
+    if (row->mv_size < HAND_AT + CHECK_BYTES || n > HAND_AT + TIERS_LONG_KEY_BYTES_MAX ||
         little_endian_get(in + n, CHECK_BYTES) != XXH3_64bits(in, n)) {
         return false;
     }
@@ -75,7 +75,8 @@ static bool census_decode(const MDB_val *row, uint64_t transaction, struct warm_
     return true;
 }
 
-int warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, MDB_dbi user)
+int warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, MDB_dbi user,
+                     bool has_long_keys)
 {
     MDB_val key = warm_val(WARM_META_SUMS, strlen(WARM_META_SUMS));
     MDB_val row;
@@ -84,7 +85,7 @@ int warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, MDB
     }
     MDB_stat stat = {0};
     int rc = mdb_stat(txn, user, &stat);
-    *census = (struct warm_census){.counted = stat.ms_entries == 0};
+    *census = (struct warm_census){.counted = stat.ms_entries == 0 && !has_long_keys};
     warm_census_pass_add(census);
     return rc;
 }
@@ -98,7 +99,7 @@ int warm_census_put(const struct warm_census *census, MDB_txn *txn, MDB_dbi meta
                                        [PASSES] = census->passes,
                                        [COUNTED] = census->counted,
                                        [COMPRESSES] = census->compresses};
-    unsigned char bytes[HAND_AT + TIERS_KEY_BYTES_MAX + CHECK_BYTES];
+    unsigned char bytes[HAND_AT + TIERS_LONG_KEY_BYTES_MAX + CHECK_BYTES];
     for (size_t i = 0; i < NUMBERS; i++) {
         little_endian_put(bytes + 8 * i, numbers[i], 8);
     }

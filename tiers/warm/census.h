@@ -21,7 +21,7 @@ struct warm_census {
     bool compresses; /* See warm_compression_begin */
     unsigned passes; /* Due, the current one included */
     size_t hand_len; /* 0: before the first key */
-    unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The last key that the sweep has seen */
+    unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key that the sweep has seen */
 };
 
 /* Asks for a pass over all keys, unless there is no value to compress. */
@@ -32,7 +32,8 @@ void warm_census_follow(struct warm_census *census, enum tiers_space space, cons
                         const struct warm_item *before, const struct warm_item *after);
 
 /* `txn` is a write transaction, in both functions. They return an error of LMDB. */
-int warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, MDB_dbi user);
+int warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, MDB_dbi user,
+                     bool has_long_keys);
 int warm_census_put(const struct warm_census *census, MDB_txn *txn, MDB_dbi meta);
 
 #endif

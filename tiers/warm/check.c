@@ -9,6 +9,7 @@
 #include "base/error_text.h"
 #include "base/file.h"
 #include "warm/item.h"
+#include "warm/long_keys.h"
 #include "warm/pages.h"
 
 #include <fcntl.h>
@@ -35,6 +36,7 @@ struct tour {
     size_t last_len;
     bool may_equal; /* `last` is a branch's key: the next key may equal it */
     bool started;
+    bool is_cut; /* It has left out pages of long keys */
 };
 
 /* ---- Pages ---- */
@@ -124,19 +126,35 @@ static int named_tree_walk(struct walk *walk, uint64_t number, const MDB_val *na
     return warm_pages_damaged(&walk->pages, number, "names an unknown tree");
 }
 
+static int item_add(struct walk *walk, uint64_t number, const MDB_val *key, const MDB_val *data)
+{
+    struct warm_item item;
+    if (warm_item_decode(key, data, &item) != 0) {
+        return warm_pages_damaged(&walk->pages, number, "has an item that fails its check");
+    }
+    walk->found.digests += item.digest;
+    return 0;
+}
+
+static int long_row_check(struct walk *walk, uint64_t number, const MDB_val *key,
+                          const MDB_val *data)
+{
+    struct warm_long_leaf leaf;
+    int rc = warm_long_decode(key, data, &leaf);
+    if (rc == MDB_CORRUPTED) {
+        return warm_pages_damaged(&walk->pages, number, "has a row that fails its check");
+    }
+    return rc == 0 ? item_add(walk, number, &leaf.key, &leaf.item) : 0;
+}
+
 static int content_check(struct walk *walk, const struct tour *tour, uint64_t number,
                          const struct warm_node *node, const MDB_val *data)
 {
-    struct warm_item item;
     switch (tour->content) {
     case CONTENT_FREE:
         return free_list_check(walk, number, data);
     case CONTENT_ITEMS:
-        if (warm_item_decode(&node->key, data, &item) != 0) {
-            return warm_pages_damaged(&walk->pages, number, "has an item that fails its check");
-        }
-        walk->found.digests += item.digest;
-        return 0;
+        return item_add(walk, number, &node->key, data);
     case CONTENT_MAIN:
         if (node->flags != NODE_TREE || data->mv_size != TREE_BYTES) {
             return warm_pages_damaged(&walk->pages, number, "has an entry that is not a tree");
@@ -145,7 +163,7 @@ static int content_check(struct walk *walk, const struct tour *tour, uint64_t nu
     case CONTENT_ROWS:
         break;
     }
-    return 0;
+    return warm_long_is_row(&node->key) ? long_row_check(walk, number, &node->key, data) : 0;
 }
 
 /* Checks data on overflow pages. Reads a free list whole, but only the first page of an item: that
@@ -239,6 +257,10 @@ static int page_walk(struct walk *walk, struct tour *tour, uint64_t number, unsi
         if (i > 0 && !key_in_order(tour, &node.key, true)) {
             return warm_pages_damaged(&walk->pages, number, "has keys out of order");
         }
+        if (i > 0 && !walk->whole && tour->content == CONTENT_ROWS && warm_long_is_row(&node.key)) {
+            tour->is_cut = true;
+            break;
+        }
         error = page_walk(walk, tour, node.page, level + 1);
     }
     return error;
@@ -269,10 +291,11 @@ static int tree_walk(struct walk *walk, const struct tree *tree, enum content co
             error = page_walk(walk, tour, tree->root, 1);
         }
     }
-    if (error == 0 && (tour->counted.branch_pages != tree->branch_pages ||
-                       tour->counted.leaf_pages != tree->leaf_pages ||
-                       tour->counted.overflow_pages != tree->overflow_pages ||
-                       tour->counted.entries != tree->entries)) {
+    if (error == 0 && !tour->is_cut &&
+        (tour->counted.branch_pages != tree->branch_pages ||
+         tour->counted.leaf_pages != tree->leaf_pages ||
+         tour->counted.overflow_pages != tree->overflow_pages ||
+         tour->counted.entries != tree->entries)) {
         error =
             warm_pages_damaged(&walk->pages, tree->root, "is the root of a tree with wrong counts");
     }

@@ -27,7 +27,7 @@ struct warm_check {
 
 /* Checks the whole file if at most `bytes_max` of it are used. For a larger one it checks only what
  * LMDB reads at opening: the meta pages, the tree of trees, and all other trees except the users'
- * items.
+ * items and most long keys.
  *
  * 0, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. The result is 0, but not complete, if the file
  * cannot be opened, is no LMDB file, or has another version. LMDB then refuses it. */

@@ -7,6 +7,7 @@
 #include "warm/copy.h"
 
 #include "base/file.h"
+#include "warm/cursor.h"
 #include "warm/item.h"
 #include "warm/private.h"
 
@@ -22,6 +23,8 @@ struct warm_copy {
     MDB_txn *txn;
     MDB_cursor *cursor; /* NULL: no table yet */
     enum warm_copy_table table;
+    bool has_begun; /* With the rows of the table */
+    struct warm_cursor walk;
     struct tiers_position position;
     uint64_t format;
 };
@@ -102,6 +105,11 @@ bool warm_copy_has_frames(const struct warm_copy *copy)
     return copy->format == WARM_FORMAT_FRAMES;
 }
 
+bool warm_copy_has_long_keys(const struct warm_copy *copy)
+{
+    return copy->format == WARM_FORMAT_LONG_KEYS;
+}
+
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table)
 {
     if (copy->cursor != NULL) {
@@ -109,7 +117,27 @@ int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table)
     }
     copy->cursor = NULL;
     copy->table = table;
+    copy->has_begun = false;
     return warm_error(mdb_cursor_open(copy->txn, database_of(copy->warm, table), &copy->cursor));
+}
+
+static int row_next(struct warm_copy *copy, MDB_val *ret_key, MDB_val *ret_data)
+{
+    const bool is_first = !copy->has_begun;
+    copy->has_begun = true;
+    if (copy->table == WARM_COPY_DICTIONARIES) {
+        *ret_key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
+        return is_first ? mdb_cursor_get(copy->cursor, ret_key, ret_data, MDB_SET) : MDB_NOTFOUND;
+    }
+    if (copy->table == WARM_COPY_SEGMENTS) {
+        return mdb_cursor_get(copy->cursor, ret_key, ret_data, MDB_NEXT);
+    }
+    int rc = is_first ? warm_cursor_seek(&copy->walk, copy->warm, (enum tiers_space)copy->table,
+                                         copy->cursor, &(MDB_val){0})
+                      : warm_cursor_next(&copy->walk);
+    *ret_key = warm_cursor_row(&copy->walk)->key;
+    *ret_data = warm_cursor_row(&copy->walk)->item;
+    return rc;
 }
 
 int warm_copy_next(struct warm_copy *copy, const void **ret_key, size_t *ret_key_len,
@@ -117,10 +145,7 @@ int warm_copy_next(struct warm_copy *copy, const void **ret_key, size_t *ret_key
 {
     MDB_val key;
     MDB_val data;
-    int rc = mdb_cursor_get(copy->cursor, &key, &data, MDB_NEXT);
-    while (rc == 0 && copy->table == WARM_COPY_DICTIONARIES && !names_dictionaries(&key)) {
-        rc = mdb_cursor_get(copy->cursor, &key, &data, MDB_NEXT);
-    }
+    int rc = row_next(copy, &key, &data);
     if (rc != 0) {
         return warm_error(rc);
     }
@@ -153,6 +178,7 @@ struct warm_fill {
     size_t bytes; /* Of rows in the transaction */
     uint64_t digests;
     uint64_t segment_last;
+    uint64_t long_keys;
     uint64_t format;
     unsigned dictionary_max; /* The highest number in an item */
 };
@@ -223,7 +249,7 @@ static int row_check(struct warm_fill *fill, enum warm_copy_table table, const v
                    : TIERS_CORRUPT;
     }
     struct warm_item item;
-    if (key_len == 0 || key_len > TIERS_KEY_BYTES_MAX ||
+    if (key_len == 0 || key_len > TIERS_LONG_KEY_BYTES_MAX ||
         warm_item_decode(&key_val, &row_val, &item) != 0) {
         return TIERS_CORRUPT;
     }
@@ -234,6 +260,20 @@ static int row_check(struct warm_fill *fill, enum warm_copy_table table, const v
     }
     warm_census_follow(&fill->warm->census, (enum tiers_space)table, &key_val, NULL, &item);
     return 0;
+}
+
+static int long_row_put(struct warm_fill *fill, enum tiers_space space, const MDB_val *key,
+                        const MDB_val *row)
+{
+    const struct warm_long_keys keys = {fill->txn, fill->warm->meta, space};
+    MDB_val place = {.mv_size = row->mv_size};
+    int rc = warm_long_reserve(&keys, key, &place, MDB_NOOVERWRITE);
+    if (rc == 0) {
+        memcpy(place.mv_data, row->mv_data, row->mv_size);
+        fill->long_keys++;
+        fill->bytes += 2 * key->mv_size; /* Its links, and the page's unused room */
+    }
+    return rc;
 }
 
 int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table, const void *key,
@@ -254,7 +294,10 @@ int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table, const void
     }
     MDB_val key_val = warm_val(key, key_len);
     MDB_val row_val = warm_val(row, row_len);
-    int rc = mdb_put(fill->txn, database_of(fill->warm, table), &key_val, &row_val, MDB_APPEND);
+    int rc =
+        warm_key_is_long(key_len)
+            ? long_row_put(fill, (enum tiers_space)table, &key_val, &row_val)
+            : mdb_put(fill->txn, database_of(fill->warm, table), &key_val, &row_val, MDB_APPEND);
     fill->bytes += key_len + row_len;
     return rc == MDB_KEYEXIST ? TIERS_CORRUPT : warm_error(rc);
 }
@@ -286,10 +329,14 @@ int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
     if (error == 0) {
         error = meta_put(fill, WARM_META_NEXT_SEGMENT, next, sizeof(next));
     }
+    if (error == 0 && fill->long_keys > 0) {
+        fill->format = WARM_FORMAT_LONG_KEYS;
+        error = warm_error(warm_long_count_put(warm, fill->txn, fill->long_keys));
+    }
     if (error == 0) {
         error = warm_error(warm_format_put(warm, fill->txn, fill->format));
     }
-    if (error == 0 && fill->format == WARM_FORMAT_FRAMES) {
+    if (error == 0 && fill->format >= WARM_FORMAT_FRAMES) {
         error = warm_error(warm_dictionaries_put(&warm->dictionaries, fill->txn, warm->meta));
     }
     if (error == 0) {

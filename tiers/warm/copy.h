@@ -25,6 +25,8 @@ void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret
 bool warm_copy_has_claims(const struct warm_copy *copy);
 /* Whether items may have frames, and claims: a program of release 0.2 does not know frames. */
 bool warm_copy_has_frames(const struct warm_copy *copy);
+/* Whether rows may have long keys, and frames. */
+bool warm_copy_has_long_keys(const struct warm_copy *copy);
 /* Moves to the first row of a table. */
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table);
 /* The next row, in key order. It is valid until close. TIERS_NOT_FOUND: there are no more rows. */

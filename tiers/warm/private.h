@@ -1,5 +1,5 @@
 /* Shared by the files of the warm tier: warm.c (opening), read.c, write.c, segment.c, repack.c,
- * sweep.c, page_fill.c, copy.c, resident.c, scrub.c. No other part of the engine includes it.
+ * sweep.c, page_fill.c, copy.c, cursor.c, resident.c, scrub.c. No other part of the engine includes it.
  */
 #ifndef TIERS_WARM_PRIVATE_H
 #define TIERS_WARM_PRIVATE_H
@@ -7,6 +7,7 @@
 #include "warm/census.h"
 #include "warm/check.h"
 #include "warm/codec.h"
+#include "warm/long_keys.h"
 #include "warm/row.h"
 #include "warm/warm.h"
 
@@ -17,11 +18,13 @@
 #define WARM_FILE_MODE  0600
 #define WARM_PATH_BYTES 4096
 
-/* The index has a higher format from its first item with claims on, and from its first frame or
- * dictionary on. An older program then refuses it, instead of taking the item for damage. */
-#define WARM_FORMAT        2
-#define WARM_FORMAT_CLAIMS 3
-#define WARM_FORMAT_FRAMES 4
+/* The index has a higher format from its first item with claims on, from its first frame or
+ * dictionary on, and from its first long key on. Each format includes those below. An older program
+ * refuses it, instead of taking the item for damage. */
+#define WARM_FORMAT           2
+#define WARM_FORMAT_CLAIMS    3
+#define WARM_FORMAT_FRAMES    4
+#define WARM_FORMAT_LONG_KEYS 5
 
 struct warm {
     MDB_env *env;
@@ -36,9 +39,10 @@ struct warm {
     struct tiers_position opened_at;
     uint64_t page_bytes;
     uint64_t map_bytes;
-    uint64_t write_bytes;     /* See warm_write_bytes_set */
-    _Atomic uint64_t commits; /* See warm_read_refresh */
-    atomic_bool compresses;   /* See warm_compression_begin */
+    uint64_t write_bytes;      /* See warm_write_bytes_set */
+    _Atomic uint64_t commits;  /* See warm_read_refresh */
+    atomic_bool compresses;    /* See warm_compression_begin */
+    atomic_bool has_long_keys; /* Set before the commit of the first one, for good */
     struct warm_dictionaries dictionaries;
     /* These three belong to the writer. */
     bool dictionaries_due; /* The next commit must write their row */
@@ -84,6 +88,7 @@ struct warm_write {
     uint64_t format;
     struct warm_census census;
     uint64_t passed_digests; /* Growth of the digests that the scrubber has already passed */
+    uint64_t long_changes;   /* Of long keys, since warm_spill_if_due has counted them */
     bool disk_short; /* At the beginning. By the time of a failure, space may be free again */
 };
 
@@ -97,9 +102,13 @@ int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
 /* TIERS_CORRUPT: it is missing or damaged. TIERS_VERSION: it names an unknown format. */
 int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format);
 
+/* The row with the number of long keys. Returns an error of LMDB. */
+int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n);
+
 /* For resident.c, between begin and end. Returns the bytes in the map that name the root of a
- * space's tree. False: LMDB does not return them. */
-bool warm_read_tree_row(struct warm_read *read, enum tiers_space space, MDB_val *ret_row);
+ * tree. False: LMDB does not return them. */
+bool warm_read_tree_row(struct warm_read *read, const char *name, MDB_val *ret_row);
+struct warm_long_keys warm_read_long_keys(const struct warm_read *read, enum tiers_space space);
 /* Takes the folios of an inline value out of the resident set. The page cache keeps them, and
  * pointers into them stay valid. */
 void warm_unmap(struct warm_read *read, const void *value, size_t value_len);
@@ -113,6 +122,12 @@ const struct warm *warm_read_warm(const struct warm_read *read);
 int warm_write_error(const struct warm_write *write, int lmdb_error);
 /* Returns the space's cursor, at any position. The caller does not close it. */
 int warm_write_cursor(struct warm_write *write, enum tiers_space space, MDB_cursor **ret_cursor);
+
+static inline struct warm_long_keys warm_write_long_keys(const struct warm_write *write,
+                                                         enum tiers_space space)
+{
+    return (struct warm_long_keys){write->txn, write->warm->meta, space};
+}
 
 /* Counts a live record: an item points to it now. If the segment has no row yet, one is made; the
  * caller may put it later in the transaction. */

@@ -8,6 +8,7 @@
 #include "warm/private.h"
 
 #include "base/prefetch.h"
+#include "warm/cursor.h"
 #include "warm/item.h"
 #include "warm/read_ahead.h"
 
@@ -27,8 +28,9 @@ struct warm_read {
     struct warm *warm;
     MDB_txn *txn; /* NULL until the first begin */
     MDB_cursor *cursors[WARM_SPACES];
-    bool cursor_fresh[WARM_SPACES]; /* Renewed for the current snapshot */
-    const void *at[WARM_SPACES];    /* Last key from warm_next, in the map; NULL: none */
+    bool cursor_fresh[WARM_SPACES];        /* Renewed for the current snapshot */
+    const void *at[WARM_SPACES];           /* Last key from warm_next, in the map; NULL: none */
+    struct warm_cursor walks[WARM_SPACES]; /* At that key */
     struct warm_ahead ahead;
     const void *long_value; /* The last one met, in the map; NULL: none */
     size_t long_value_len;
@@ -117,13 +119,24 @@ static int item_take(struct warm_read *read, const MDB_val *key, const MDB_val *
     return warm_item_decode(key, data, ret_item);
 }
 
+struct warm_long_keys warm_read_long_keys(const struct warm_read *read, enum tiers_space space)
+{
+    return (struct warm_long_keys){read->txn, read->warm->meta, space};
+}
+
 int warm_get(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
              struct warm_item *ret_item)
 {
     assert(read->begun);
     MDB_val lookup = warm_val(key, key_len);
     MDB_val data;
-    int rc = mdb_get(read->txn, read->warm->spaces[space], &lookup, &data);
+    int rc;
+    if (warm_key_is_long(key_len)) {
+        const struct warm_long_keys keys = warm_read_long_keys(read, space);
+        rc = warm_long_get(&keys, &lookup, &data);
+    } else {
+        rc = mdb_get(read->txn, read->warm->spaces[space], &lookup, &data);
+    }
     return rc != 0 ? warm_error(rc) : item_take(read, &lookup, &data, ret_item);
 }
 
@@ -159,10 +172,9 @@ const struct warm *warm_read_warm(const struct warm_read *read)
     return read->warm;
 }
 
-bool warm_read_tree_row(struct warm_read *read, enum tiers_space space, MDB_val *ret_row)
+bool warm_read_tree_row(struct warm_read *read, const char *name, MDB_val *ret_row)
 {
     assert(read->begun);
-    const char *name = space == TIERS_SPACE_USER ? WARM_USER_TREE : WARM_SYSTEM_TREE;
     MDB_val key = warm_val(name, strlen(name));
     return mdb_get(read->txn, read->warm->main, &key, ret_row) == 0;
 }
@@ -189,6 +201,9 @@ int warm_get_near(struct warm_read *read, enum tiers_space space, const void *ke
                   struct warm_item *ret_item)
 {
     assert(read->begun);
+    if (warm_key_is_long(key_len)) {
+        return warm_get(read, space, key, key_len, ret_item);
+    }
     MDB_cursor *cursor = NULL;
     int error = cursor_prepare(read, space, &cursor);
     if (error) {
@@ -227,8 +242,9 @@ bool warm_same_page(struct warm_read *read, const struct tiers_record *a,
     assert(read->begun);
     uint64_t a_page = 0;
     uint64_t b_page = 0;
-    return a->space == b->space && place_find(read, a, &a_page) == 0 &&
-           place_find(read, b, &b_page) == 0 && a_page == b_page;
+    return a->space == b->space && !warm_key_is_long(a->key_len) && !warm_key_is_long(b->key_len) &&
+           place_find(read, a, &a_page) == 0 && place_find(read, b, &b_page) == 0 &&
+           a_page == b_page;
 }
 
 /* If a tree was filled in key order, its leaves lie one behind the other, with nodes at similar
@@ -256,29 +272,25 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     if (read->at[space] == NULL) {
         read->ahead = (struct warm_ahead){0};
     }
-    MDB_val key = warm_val(after, after_len);
-    MDB_val data;
+    struct warm_cursor *walk = &read->walks[space];
     int rc;
-    if (after == NULL) {
-        rc = mdb_cursor_get(cursor, &key, &data, MDB_FIRST);
-    } else if (after == read->at[space]) {
+    if (after != NULL && after == read->at[space]) {
         leaf_prefetch(read, after);
-        rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT);
+        rc = warm_cursor_next(walk);
     } else {
-        rc = mdb_cursor_get(cursor, &key, &data, MDB_SET_RANGE);
-        if (rc == 0 && key.mv_size == after_len && memcmp(key.mv_data, after, after_len) == 0) {
-            rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT);
-        }
+        const MDB_val from = warm_val(after, after != NULL ? after_len : 0);
+        rc = warm_cursor_seek(walk, read->warm, space, cursor, &from);
     }
-    read->at[space] = rc == 0 ? key.mv_data : NULL;
+    const struct warm_cursor_row *row = warm_cursor_row(walk);
+    read->at[space] = rc == 0 ? row->key.mv_data : NULL;
     if (rc != 0) {
         return warm_error(rc);
     }
-    warm_ahead_visit(&read->ahead, data.mv_data, read->warm->page_bytes);
-    error = item_take(read, &key, &data, ret_item);
+    warm_ahead_visit(&read->ahead, row->item.mv_data, read->warm->page_bytes);
+    error = item_take(read, &row->key, &row->item, ret_item);
     if (error == 0) {
-        *ret_key = key.mv_data;
-        *ret_key_len = key.mv_size;
+        *ret_key = row->key.mv_data;
+        *ret_key_len = row->key.mv_size;
     }
     return error;
 }

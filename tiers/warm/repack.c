@@ -140,23 +140,104 @@ static int anchors_take(struct taking *taking, MDB_cursor *cursor)
     return warm_write_error(taking->write, rc);
 }
 
+/* The sizes of the key and of the data in the row of an item. */
+static void row_measure(size_t key_len, const struct warm_item *item, size_t *ret_key_len,
+                        size_t *ret_data_len)
+{
+    const bool is_long = warm_key_is_long(key_len);
+    *ret_key_len =
+        is_long ? WARM_LONG_NODE_BYTES + (key_len - 1) % WARM_LONG_PIECE_BYTES + 1 : key_len;
+    *ret_data_len = warm_item_size(item) + (is_long ? WARM_NUMBER_ROW_BYTES + key_len : 0);
+}
+
+/* An entry takes at most half a page. */
+static bool is_in_leaf(const struct warm *warm, size_t key_len, size_t data_len)
+{
+    return WARM_LEAF_ENTRY_BYTES + key_len + data_len <= warm->page_bytes / 2;
+}
+
 size_t warm_leaf_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item)
 {
-    size_t bytes = WARM_LEAF_ENTRY_BYTES + key_len + warm_item_size(item);
-    /* An entry takes at most half a page. */
-    return bytes <= warm->page_bytes / 2 ? bytes
-                                         : WARM_LEAF_ENTRY_BYTES + key_len + WARM_PAGE_NUMBER_BYTES;
+    size_t data_len;
+    row_measure(key_len, item, &key_len, &data_len);
+    return WARM_LEAF_ENTRY_BYTES + key_len +
+           (is_in_leaf(warm, key_len, data_len) ? data_len : WARM_PAGE_NUMBER_BYTES);
 }
 
 uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item)
 {
     size_t in_leaf = warm_leaf_bytes(warm, key_len, item);
     uint64_t share = warm->page_bytes / ((warm->page_bytes - PAGE_HEADER_BYTES) / in_leaf);
-    if (item->cold || warm_stored_len(item) < in_leaf) {
+    size_t data_len;
+    row_measure(key_len, item, &key_len, &data_len);
+    if (is_in_leaf(warm, key_len, data_len)) {
         return share;
     }
-    uint64_t n = PAGE_HEADER_BYTES + warm_item_size(item) + warm->page_bytes - 1;
+    uint64_t n = PAGE_HEADER_BYTES + data_len + warm->page_bytes - 1;
     return share + n / warm->page_bytes * warm->page_bytes;
+}
+
+static int rows_repack(struct taking *taking, MDB_cursor *cursor, MDB_val first, MDB_val last)
+{
+    int error = items_take(taking, cursor, first, last);
+    if (error == 0) {
+        error = anchors_take(taking, cursor);
+    }
+    if (error == 0) {
+        error = warm_page_fill_put(taking->write, cursor, &taking->fill, &last);
+    }
+    warm_page_fill_free(&taking->fill);
+    warm_page_fill_free(&taking->anchors);
+    return error;
+}
+
+/* Counts the long keys behind `first` up to `last`, and finds the leaf of the first one. */
+static int long_keys_count(const struct warm_long_keys *keys, MDB_val first, MDB_val last,
+                           struct warm_long_row *ret_leaf, size_t *n)
+{
+    MDB_val key;
+    MDB_val item;
+    int rc = warm_long_next(keys, &first, &key, &item);
+    if (rc == 0) {
+        rc = warm_long_row_last(keys, &key, ret_leaf);
+    }
+    for (; rc == 0 && mdb_cmp(keys->txn, keys->meta, &key, &last) <= 0; ++*n) {
+        const MDB_val after = key;
+        rc = warm_long_next(keys, &after, &key, &item);
+    }
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+/* The leaves of neighbouring long keys lie together if they share a node, or came in one flush.
+ * Otherwise they are scattered. So this packs as many leaves as the range has, from its first one on.
+ * The ranges of a round then reach most of the scattered ones, too. */
+static int long_keys_repack(struct warm_write *write, enum tiers_space space, MDB_val first,
+                            MDB_val last)
+{
+    const struct warm_long_keys keys = warm_write_long_keys(write, space);
+    struct warm_long_row from;
+    MDB_cursor *cursor = NULL;
+    size_t n = 0;
+    int rc = long_keys_count(&keys, first, last, &from, &n);
+    if (rc != 0 || n == 0 || (rc = mdb_cursor_open(write->txn, keys.meta, &cursor)) != 0) {
+        return warm_error(rc);
+    }
+    struct warm_long_row to = from;
+    MDB_val key = warm_val(from.bytes, from.len);
+    rc = mdb_cursor_get(cursor, &key, NULL, MDB_SET_RANGE);
+    for (size_t n_rows = n * WARM_LONG_DEPTH_MAX; rc == 0 && n > 0 && n_rows > 0; n_rows--) {
+        to.len = warm_short_bound(&key).mv_size;
+        memcpy(to.bytes, key.mv_data, to.len);
+        n -= !warm_long_is_link(to.len);
+        rc = mdb_cursor_get(cursor, &key, NULL, MDB_NEXT);
+    }
+    struct taking taking = {.write = write, .leaf_bytes_max = write->warm->page_bytes / 2};
+    int error = rc != 0 && rc != MDB_NOTFOUND
+                    ? warm_error(rc)
+                    : rows_repack(&taking, cursor, warm_val(from.bytes, from.len),
+                                  warm_val(to.bytes, to.len));
+    mdb_cursor_close(cursor);
+    return error;
 }
 
 int warm_repack(struct warm_write *write, enum tiers_space space, const void *first,
@@ -173,15 +254,10 @@ int warm_repack(struct warm_write *write, enum tiers_space space, const void *fi
     if (error) {
         return error;
     }
-    MDB_val last_key = warm_val(last, last_len);
-    error = items_take(&taking, cursor, warm_val(first, first_len), last_key);
-    if (error == 0) {
-        error = anchors_take(&taking, cursor);
-    }
-    if (error == 0) {
-        error = warm_page_fill_put(write, cursor, &taking.fill, &last_key);
-    }
-    warm_page_fill_free(&taking.fill);
-    warm_page_fill_free(&taking.anchors);
-    return error;
+    const MDB_val first_key = warm_val(first, first_len);
+    const MDB_val last_key = warm_val(last, last_len);
+    error = rows_repack(&taking, cursor, warm_short_bound(&first_key), last_key);
+    return error == 0 && write->usage.long_keys > 0
+               ? long_keys_repack(write, space, first_key, last_key)
+               : error;
 }

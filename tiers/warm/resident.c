@@ -153,13 +153,13 @@ static bool value_resident(const struct lookup *lookup, const unsigned char *pag
                            lookup->residency->without_values ? 1 : n);
 }
 
-/* Finds the snapshot's tree of a space. Its row lies in a page that contains its own number. From
+/* Finds a tree of the snapshot. Its row lies in a page that contains its own number. From
  * that follows where the map begins. */
-static bool tree_find(struct warm_read *read, enum tiers_space space, struct lookup *lookup,
+static bool tree_find(struct warm_read *read, const char *name, struct lookup *lookup,
                       struct tree *ret_tree)
 {
     MDB_val row;
-    if (!warm_read_tree_row(read, space, &row) || row.mv_size != TREE_BYTES) {
+    if (!warm_read_tree_row(read, name, &row) || row.mv_size != TREE_BYTES) {
         return false;
     }
     unsigned char *bytes = row.mv_data;
@@ -173,8 +173,8 @@ static bool tree_find(struct warm_read *read, enum tiers_space space, struct loo
     return true;
 }
 
-bool warm_resident(struct warm_read *read, struct warm_residency *residency, enum tiers_space space,
-                   const void *key, size_t key_len)
+static bool row_resident(struct warm_read *read, struct warm_residency *residency,
+                         const char *tree_name, const void *key, size_t key_len)
 {
     const struct warm *warm = warm_read_warm(read);
     struct lookup lookup = {.residency = residency,
@@ -185,7 +185,7 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
     struct tree tree;
     residency->missing = NULL;
     /* mincore counts in pages of this size. */
-    if (lookup.page_bytes != (size_t)getpagesize() || !tree_find(read, space, &lookup, &tree)) {
+    if (lookup.page_bytes != (size_t)getpagesize() || !tree_find(read, tree_name, &lookup, &tree)) {
         return false;
     }
     if (tree.root == NO_PAGE) {
@@ -206,13 +206,37 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
     return false;
 }
 
+/* Reads each link once it is known to be in memory. */
+static bool long_key_resident(struct warm_read *read, struct warm_residency *residency,
+                              enum tiers_space space, MDB_val key)
+{
+    const struct warm_long_keys keys = warm_read_long_keys(read, space);
+    struct warm_long_row row;
+    warm_long_row_first(space, &key, &row);
+    while (row_resident(read, residency, WARM_META_TREE, row.bytes, row.len)) {
+        if (!warm_long_is_link(row.len) || warm_long_row_next(&keys, &key, &row) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool warm_resident(struct warm_read *read, struct warm_residency *residency, enum tiers_space space,
+                   const void *key, size_t key_len)
+{
+    const char *tree_name = space == TIERS_SPACE_USER ? WARM_USER_TREE : WARM_SYSTEM_TREE;
+    return warm_key_is_long(key_len)
+               ? long_key_resident(read, residency, space, warm_val(key, key_len))
+               : row_resident(read, residency, tree_name, key, key_len);
+}
+
 void warm_unmap(struct warm_read *read, const void *value, size_t value_len)
 {
     const struct warm *warm = warm_read_warm(read);
     struct lookup lookup = {.page_bytes = warm->page_bytes,
                             .map_pages = warm->map_bytes / warm->page_bytes};
     struct tree tree;
-    if (!tree_find(read, TIERS_SPACE_USER, &lookup, &tree)) {
+    if (!tree_find(read, WARM_USER_TREE, &lookup, &tree)) {
         return;
     }
     const size_t at = (uintptr_t)value - (uintptr_t)lookup.map;

@@ -83,6 +83,17 @@ int warm_segment_row_decode(const MDB_val *key, const MDB_val *data,
     return 0;
 }
 
+void warm_number_encode(const MDB_val *key, uint64_t number,
+                        unsigned char ret_bytes[WARM_NUMBER_ROW_BYTES])
+{
+    row_encode(key, &number, 1, ret_bytes);
+}
+
+int warm_number_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_number)
+{
+    return row_decode(key, data, ret_number, 1);
+}
+
 void warm_position_encode(const struct tiers_position *position,
                           unsigned char ret_bytes[WARM_POSITION_ROW_BYTES])
 {

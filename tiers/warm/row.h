@@ -14,7 +14,9 @@
 #define WARM_META_FORMAT       "format"
 #define WARM_META_POSITION     "position"
 #define WARM_META_NEXT_SEGMENT "next_segment"
+#define WARM_META_LONG_KEYS    "long_keys" /* Their number */
 
+#define WARM_NUMBER_ROW_BYTES       16
 #define WARM_POSITION_ROW_BYTES     32
 #define WARM_NEXT_SEGMENT_ROW_BYTES 16
 #define WARM_SEGMENT_ROW_BYTES      32
@@ -39,6 +41,9 @@ void warm_segment_row_encode(const struct warm_segment_row *row,
                              unsigned char ret_bytes[WARM_SEGMENT_ROW_BYTES]);
 int warm_segment_row_decode(const MDB_val *key, const MDB_val *data,
                             struct warm_segment_row *ret_row);
+void warm_number_encode(const MDB_val *key, uint64_t number,
+                        unsigned char ret_bytes[WARM_NUMBER_ROW_BYTES]);
+int warm_number_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_number);
 void warm_position_encode(const struct tiers_position *position,
                           unsigned char ret_bytes[WARM_POSITION_ROW_BYTES]);
 int warm_position_decode(const MDB_val *data, struct tiers_position *ret_position);

@@ -143,14 +143,24 @@ static MDB_val hand_get(const struct warm_scrub *scrub)
     return (MDB_val){.mv_data = (void *)(uintptr_t)scrub->hand, .mv_size = scrub->hand_len};
 }
 
-bool warm_scrub_passed(const struct warm_scrub *scrub, enum tiers_space space, const void *key,
-                       size_t key_len)
+static bool is_passed(const struct warm_scrub *scrub, unsigned tree, const void *key,
+                      size_t key_len)
 {
-    unsigned tree = space == TIERS_SPACE_USER ? USER : SYSTEM;
     MDB_val hand = hand_get(scrub);
     MDB_val this = {.mv_data = (void *)(uintptr_t)key, .mv_size = key_len};
     return tree < scrub->tree ||
            (tree == scrub->tree && hand.mv_size > 0 && tree_keys_compare(tree, &this, &hand) <= 0);
+}
+
+bool warm_scrub_passed(const struct warm_scrub *scrub, enum tiers_space space, const void *key,
+                       size_t key_len)
+{
+    return is_passed(scrub, space == TIERS_SPACE_USER ? USER : SYSTEM, key, key_len);
+}
+
+bool warm_scrub_passed_leaf(const struct warm_scrub *scrub, const void *row_key, size_t len)
+{
+    return is_passed(scrub, META, row_key, len);
 }
 
 void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t digests)
@@ -217,10 +227,9 @@ static int scrubbed_free_list_check(struct warm_scrub *scrub, uint64_t number, c
                : warm_pages_damaged(&scrub->pages, number, "has an impossible list of free pages");
 }
 
-static int item_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *key,
-                      const MDB_val *data, uint64_t *digests)
+static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_space space,
+                      const MDB_val *key, const MDB_val *data, uint64_t *digests)
 {
-    enum tiers_space space = scrub->tree == USER ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM;
     struct warm_item item;
     if (warm_item_decode(key, data, &item) != 0) {
         return warm_pages_damaged(&scrub->pages, number, "has an item that fails its check");
@@ -243,6 +252,17 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *
     return 0;
 }
 
+static int scrubbed_long_row_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *key,
+                                   const MDB_val *data, uint64_t *digests)
+{
+    struct warm_long_leaf leaf;
+    int rc = warm_long_decode(key, data, &leaf);
+    if (rc == MDB_CORRUPTED) {
+        return warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
+    }
+    return rc == 0 ? item_check(scrub, number, leaf.space, &leaf.key, &leaf.item, digests) : 0;
+}
+
 static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *key,
                                   const MDB_val *data, uint64_t *digests)
 {
@@ -255,9 +275,13 @@ static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, con
                    ? 0
                    : warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
     case SYSTEM:
+        return item_check(scrub, number, TIERS_SPACE_SYSTEM, key, data, digests);
     case USER:
-        return item_check(scrub, number, key, data, digests);
+        return item_check(scrub, number, TIERS_SPACE_USER, key, data, digests);
     default:
+        if (warm_long_is_row(key)) {
+            return scrubbed_long_row_check(scrub, number, key, data, digests);
+        }
         if (key->mv_size == strlen(WARM_META_DICTIONARIES) &&
             memcmp(key->mv_data, WARM_META_DICTIONARIES, key->mv_size) == 0 &&
             !warm_dictionaries_intact(data)) {
@@ -292,7 +316,8 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
     uint64_t first = number_get(node->data, 0, 8);
     uint64_t n = (PAGE_HEADER_BYTES - 1 + (uint64_t)node->data_len) / page_bytes + 1;
     uint64_t last_page = pages->meta.last_page;
-    size_t len_max = TIERS_VALUE_BYTES_MAX + WARM_ITEM_OVERHEAD_BYTES_MAX;
+    size_t len_max = WARM_NUMBER_ROW_BYTES + TIERS_LONG_KEY_BYTES_MAX +
+                     WARM_ITEM_OVERHEAD_BYTES_MAX + TIERS_VALUE_BYTES_MAX;
     if ((scrub->tree != FREE && node->data_len > len_max) || n > last_page || first < 2 ||
         first > last_page + 1 - n) {
         return warm_pages_damaged(pages, number, "refers to pages that cannot exist");

@@ -47,10 +47,11 @@ int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_
 /* One sentence that names the file and the page. */
 const char *warm_scrub_error_text(const struct warm_scrub *scrub);
 
-/* For write.c. warm_scrub_passed: whether the pass has already seen the key. warm_scrub_adjust:
- * adds the changes of a commit to the sum of those keys. */
+/* For write.c. warm_scrub_passed: whether the pass has already seen the short key, or that leaf of a
+ * long key. warm_scrub_adjust: adds the changes of a commit to the sum of those keys. */
 bool warm_scrub_passed(const struct warm_scrub *scrub, enum tiers_space space, const void *key,
                        size_t key_len);
+bool warm_scrub_passed_leaf(const struct warm_scrub *scrub, const void *row_key, size_t len);
 void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t digests);
 
 #endif

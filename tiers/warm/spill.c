@@ -56,6 +56,9 @@ int warm_spill_if_due(struct warm_write *write, struct warm_spill *spill, enum t
     const uintptr_t page = is_placed ? (uintptr_t)key.mv_data & ~(page_bytes - 1) : 0;
     spill->bytes += bytes + (page != spill->page || !is_placed ? page_bytes : 0);
     spill->page = page;
+    /* A long key may have changed the pages of a link and of its leaf. */
+    spill->bytes += 2 * write->long_changes * page_bytes;
+    write->long_changes = 0;
     if (spill->bytes < WARM_SPILL_BYTES) {
         return 0;
     }

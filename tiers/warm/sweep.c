@@ -7,6 +7,7 @@
  */
 #include "warm/sweep.h"
 
+#include "warm/cursor.h"
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/read_ahead.h"
@@ -66,8 +67,9 @@ struct sweep {
     size_t work_bytes; /* Of items that were seen, and of values that were decoded */
     size_t seen_bytes;
     size_t saved_bytes;
+    bool has_put;     /* Since the cursor has moved */
     size_t first_len; /* 0: no key yet */
-    unsigned char first[TIERS_KEY_BYTES_MAX];
+    unsigned char first[TIERS_LONG_KEY_BYTES_MAX];
 };
 
 static bool may_shrink(const struct warm_write *write, const struct warm_item *item)
@@ -93,6 +95,7 @@ static int item_shrink(struct sweep *sweep, struct warm_item *item)
         return error == TIERS_CORRUPT ? 0 : error;
     }
     sweep->saved_bytes += before - item->frame_len;
+    sweep->has_put = true;
     return warm_put(write, TIERS_SPACE_USER, write->census.hand, write->census.hand_len, item);
 }
 
@@ -101,7 +104,7 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, const MDB_val *da
     struct warm_census *census = &sweep->write->census;
     struct warm_item item;
     int error = warm_item_decode(key, data, &item);
-    if (error || key->mv_size > TIERS_KEY_BYTES_MAX) {
+    if (error || key->mv_size > TIERS_LONG_KEY_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
     warm_ahead_visit(&sweep->ahead, data->mv_data, sweep->write->warm->page_bytes);
@@ -119,7 +122,7 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, const MDB_val *da
     return may_shrink(sweep->write, &item) ? item_shrink(sweep, &item) : 0;
 }
 
-/* TIERS_NOT_FOUND: the hand has reached the last key. A put leaves the cursor at its item. */
+/* TIERS_NOT_FOUND: the hand has reached the last key. */
 static int items_sweep(struct sweep *sweep)
 {
     const struct warm_census *census = &sweep->write->census;
@@ -128,19 +131,19 @@ static int items_sweep(struct sweep *sweep)
     if (error) {
         return error;
     }
-    MDB_val key = warm_val(census->hand, census->hand_len);
-    MDB_val data;
-    int rc = mdb_cursor_get(cursor, &key, &data, census->hand_len > 0 ? MDB_SET_RANGE : MDB_FIRST);
-    if (rc == 0 && key.mv_size == census->hand_len &&
-        memcmp(key.mv_data, census->hand, key.mv_size) == 0) {
-        rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT);
-    }
+    const struct warm *warm = sweep->write->warm;
+    struct warm_cursor walk;
+    MDB_val hand = warm_val(census->hand, census->hand_len);
+    int rc = warm_cursor_seek(&walk, warm, TIERS_SPACE_USER, cursor, &hand);
     while (rc == 0 && sweep->work_bytes < STEP_BYTES) {
-        error = item_sweep(sweep, &key, &data);
+        sweep->has_put = false;
+        error = item_sweep(sweep, &warm_cursor_row(&walk)->key, &warm_cursor_row(&walk)->item);
         if (error) {
             return error;
         }
-        rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT);
+        hand.mv_size = census->hand_len;
+        rc = sweep->has_put ? warm_cursor_seek(&walk, warm, TIERS_SPACE_USER, cursor, &hand)
+                            : warm_cursor_next(&walk);
     }
     return warm_error(rc);
 }

@@ -95,6 +95,11 @@ int warm_usage_measure(struct warm *warm, MDB_txn *txn, struct warm_usage *usage
         if (databases[i] == warm->spaces[TIERS_SPACE_USER]) {
             usage->user_leaf_bytes = stat.ms_leaf_pages * warm->page_bytes;
         }
+        if (databases[i] == warm->meta && usage->long_keys > 0) {
+            keys += usage->long_keys;
+            index_pages += stat.ms_branch_pages + stat.ms_leaf_pages;
+            usage->user_leaf_bytes += stat.ms_leaf_pages * warm->page_bytes;
+        }
     }
     usage->used_bytes = pages * warm->page_bytes;
     usage->keys = keys;
@@ -333,7 +338,7 @@ static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
 
 uint64_t warm_format_with(uint64_t format, const struct warm_item *item)
 {
-    if (!item->cold && item->frame != NULL) {
+    if (!item->cold && item->frame != NULL && format < WARM_FORMAT_FRAMES) {
         return WARM_FORMAT_FRAMES;
     }
     return format == WARM_FORMAT && record_claimed(&item->claims) ? WARM_FORMAT_CLAIMS : format;
@@ -361,11 +366,36 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
         return TIERS_CORRUPT;
     }
     uint64_t format = little_endian_get(row + 8, 8);
-    if (format < WARM_FORMAT || format > WARM_FORMAT_FRAMES) {
+    if (format < WARM_FORMAT || format > WARM_FORMAT_LONG_KEYS) {
         return TIERS_VERSION;
     }
     *ret_format = format;
     return 0;
+}
+
+int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n)
+{
+    unsigned char row[WARM_NUMBER_ROW_BYTES];
+    MDB_val key = warm_val(WARM_META_LONG_KEYS, strlen(WARM_META_LONG_KEYS));
+    MDB_val value = warm_val(row, sizeof(row));
+    warm_number_encode(&key, n, row);
+    return mdb_put(txn, warm->meta, &key, &value, 0);
+}
+
+static int long_count_load(struct warm *warm, MDB_txn *txn)
+{
+    MDB_val key = warm_val(WARM_META_LONG_KEYS, strlen(WARM_META_LONG_KEYS));
+    MDB_val row;
+    int rc = mdb_get(txn, warm->meta, &key, &row);
+    if (rc == MDB_NOTFOUND && warm->format < WARM_FORMAT_LONG_KEYS) {
+        return 0;
+    }
+    if (rc != 0 || warm->format < WARM_FORMAT_LONG_KEYS) {
+        return rc == 0 || rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+    }
+    int error = warm_number_decode(&key, &row, &warm->usage.long_keys);
+    atomic_store(&warm->has_long_keys, warm->usage.long_keys > 0);
+    return error;
 }
 
 /* A row may be missing only if the trees that are written together with it are empty, too. */
@@ -383,7 +413,10 @@ static int row_missing(MDB_txn *txn, const MDB_dbi *trees, size_t n)
 
 static int meta_load(struct warm *warm, MDB_txn *txn)
 {
-    int error = 0;
+    int error = long_count_load(warm, txn);
+    if (error) {
+        return error;
+    }
     MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
     MDB_val found;
     int rc = mdb_get(txn, warm->meta, &key, &found);
@@ -395,6 +428,8 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
         return warm_error(rc);
     } else if ((error = row_missing(txn, warm->spaces, WARM_SPACES)) != 0) {
         return error;
+    } else if (warm->usage.long_keys > 0) {
+        return TIERS_CORRUPT;
     }
     warm->next_segment = 1;
     key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
@@ -464,7 +499,7 @@ static uint64_t file_bytes(struct warm *warm)
 /* Without its dictionaries an index of this format has lost its values. */
 static int dictionaries_load(struct warm *warm, MDB_txn *txn)
 {
-    if (warm->format != WARM_FORMAT_FRAMES) {
+    if (warm->format < WARM_FORMAT_FRAMES) {
         return 0;
     }
     MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
@@ -478,7 +513,8 @@ static int dictionaries_load(struct warm *warm, MDB_txn *txn)
 
 static int census_load(struct warm *warm, MDB_txn *txn)
 {
-    int rc = warm_census_load(&warm->census, txn, warm->meta, warm->spaces[TIERS_SPACE_USER]);
+    int rc = warm_census_load(&warm->census, txn, warm->meta, warm->spaces[TIERS_SPACE_USER],
+                              warm->usage.long_keys > 0);
     warm->usage.sums = warm->census.sums;
     atomic_store(&warm->compresses, warm->census.compresses);
     return warm_error(rc);

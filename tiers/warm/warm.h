@@ -2,6 +2,7 @@
  *
  * It has four trees: "user" and "system" (key to item, one per tiers_space), "segments" (cold
  * segment id to its byte counts) and "meta" (format, position, next segment id, dictionaries, sums).
+ * Keys that are too long for LMDB lie in "meta", too (warm/long_keys.h); all functions take both kinds.
  * A value lies in the item itself (inline), plain or as a zstd frame. Or it lies in a cold record that
  * the item points to. One transaction changes everything that belongs together: items, live bytes of
  * segments, position.
@@ -59,12 +60,13 @@ struct warm_usage {
     uint64_t file_bytes;
     uint64_t map_bytes;          /* file_bytes cannot exceed it */
     uint64_t keys;               /* In both spaces */
+    uint64_t long_keys;          /* Those of them above TIERS_KEY_BYTES_MAX */
     uint64_t cold_keys;          /* Keys with a cold value */
     uint64_t cold_live_bytes;    /* Of the records that these keys point to */
     size_t write_keys_max;       /* See warm/write_limit.h */
     uint64_t write_sharing_keys; /* The same */
     uint64_t write_pages_max;    /* See warm_write_pages_max */
-    uint64_t user_leaf_bytes;    /* Size of all leaf pages of the tree "user" */
+    uint64_t user_leaf_bytes;    /* Size of all leaf pages of "user" and of long keys */
     struct warm_sums sums; /* Too low until the sweep has counted an index of an earlier release */
 };
 
@@ -204,7 +206,8 @@ typedef bool (*warm_repack_change)(void *context, const struct warm_stored *stor
 uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item);
 /* Packs the small items from `first` to `last` (both included) closer together, and changes items
  * as `change` says (may be NULL). LMDB joins pages only when it deletes. So turning values into
- * pointers leaves pages mostly empty, and this frees them. */
+ * pointers leaves pages mostly empty, and this frees them. Items of long keys are packed, but
+ * `change` does not see them. */
 int warm_repack(struct warm_write *write, enum tiers_space space, const void *first,
                 size_t first_len, const void *last, size_t last_len, warm_repack_change change,
                 void *context);

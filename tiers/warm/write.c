@@ -119,13 +119,16 @@ void warm_write_abort(struct warm_write *write)
 static int meta_rows_put(struct warm_write *write)
 {
     const struct warm *warm = write->warm;
-    if (warm->dictionaries_due) {
+    if (warm->dictionaries_due && write->format < WARM_FORMAT_FRAMES) {
         write->format = WARM_FORMAT_FRAMES;
     }
     bool is_new = write->format != warm->format;
     int rc = is_new ? warm_format_put(warm, write->txn, write->format) : 0;
-    if (rc == 0 && write->format == WARM_FORMAT_FRAMES && (is_new || warm->dictionaries_due)) {
+    if (rc == 0 && write->format >= WARM_FORMAT_FRAMES && (is_new || warm->dictionaries_due)) {
         rc = warm_dictionaries_put(&warm->dictionaries, write->txn, warm->meta);
+    }
+    if (rc == 0 && write->format == WARM_FORMAT_LONG_KEYS) {
+        rc = warm_long_count_put(warm, write->txn, write->usage.long_keys);
     }
     write->usage.sums = write->census.sums;
     return warm_write_error(write,
@@ -207,23 +210,40 @@ uint64_t warm_page_bytes(const struct warm *warm)
 int warm_write_get(struct warm_write *write, enum tiers_space space, const void *key,
                    size_t key_len, struct warm_item *ret_item)
 {
-    MDB_cursor *cursor = NULL;
-    int error = warm_write_cursor(write, space, &cursor);
-    if (error) {
-        return error;
-    }
     MDB_val lookup = warm_val(key, key_len);
     MDB_val data;
-    int rc = mdb_cursor_get(cursor, &lookup, &data, MDB_SET);
+    int rc;
+    if (warm_key_is_long(key_len)) {
+        const struct warm_long_keys keys = warm_write_long_keys(write, space);
+        rc = warm_long_get(&keys, &lookup, &data);
+    } else {
+        MDB_cursor *cursor = NULL;
+        int error = warm_write_cursor(write, space, &cursor);
+        if (error) {
+            return error;
+        }
+        rc = mdb_cursor_get(cursor, &lookup, &data, MDB_SET);
+    }
     return rc != 0 ? warm_error(rc) : warm_item_decode(&lookup, &data, ret_item);
 }
 
-/* Tells the scrubber about a changed digest; 0 stands for an absent item. */
+/* The scrubber meets a long key at its leaf. */
+static bool long_key_is_passed(const struct warm_write *write, enum tiers_space space, MDB_val key)
+{
+    const struct warm_long_keys keys = warm_write_long_keys(write, space);
+    struct warm_long_row row;
+    return warm_long_row_last(&keys, &key, &row) == 0 &&
+           warm_scrub_passed_leaf(write->warm->scrub, row.bytes, row.len);
+}
+
+/* Tells the scrubber about a changed digest; 0 stands for an absent item. The key is in the index. */
 static void digest_follow(struct warm_write *write, enum tiers_space space, const void *key,
                           size_t key_len, uint64_t before, uint64_t after)
 {
     const struct warm_scrub *scrub = write->warm->scrub;
-    if (scrub != NULL && before != after && warm_scrub_passed(scrub, space, key, key_len)) {
+    if (scrub != NULL && before != after &&
+        (warm_key_is_long(key_len) ? long_key_is_passed(write, space, warm_val(key, key_len))
+                                   : warm_scrub_passed(scrub, space, key, key_len))) {
         write->passed_digests += after - before;
     }
 }
@@ -267,8 +287,10 @@ static int room_make(struct warm_write *write, enum tiers_space space, MDB_curso
     return rc;
 }
 
-int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
-             const struct warm_item *item)
+/* `data` has the size of the key's new item, and gets its place. *old becomes the old item, if there is
+ * one. */
+static int short_reserve(struct warm_write *write, enum tiers_space space, MDB_val *key,
+                         MDB_val *data, struct warm_item *old)
 {
     MDB_cursor *cursor = NULL;
     int error = warm_write_cursor(write, space, &cursor);
@@ -278,21 +300,45 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
     if (error) {
         return error;
     }
-    MDB_val lookup = warm_val(key, key_len);
-    size_t size = warm_item_size(item);
-    MDB_val data = {.mv_size = size};
-    struct warm_item old = {0};
-    int rc = room_make(write, space, cursor, &lookup, &data);
+    const size_t size = data->mv_size;
+    int rc = room_make(write, space, cursor, key, data);
     if (rc == MDB_KEYEXIST) {
-        error = warm_item_decode(&lookup, &data, &old);
+        error = warm_item_decode(key, data, old);
         if (error) {
             return error;
         }
-        data = (MDB_val){.mv_size = size};
-        rc = mdb_cursor_put(cursor, &lookup, &data, MDB_RESERVE);
+        *data = (MDB_val){.mv_size = size};
+        rc = mdb_cursor_put(cursor, key, data, MDB_RESERVE);
     }
-    if (rc != 0) {
-        return warm_write_error(write, rc);
+    return rc != 0 ? warm_write_error(write, rc) : 0;
+}
+
+/* The same for a long key. */
+static int long_reserve(struct warm_write *write, enum tiers_space space, const MDB_val *key,
+                        MDB_val *data, struct warm_item *old)
+{
+    const struct warm_long_keys keys = warm_write_long_keys(write, space);
+    int error = warm_write_get(write, space, key->mv_data, key->mv_size, old);
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        return error;
+    }
+    atomic_store(&write->warm->has_long_keys, true);
+    write->format = WARM_FORMAT_LONG_KEYS;
+    write->usage.long_keys += error == TIERS_NOT_FOUND;
+    write->long_changes++;
+    return warm_write_error(write, warm_long_reserve(&keys, key, data, 0));
+}
+
+int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
+             const struct warm_item *item)
+{
+    MDB_val lookup = warm_val(key, key_len);
+    MDB_val data = {.mv_size = warm_item_size(item)};
+    struct warm_item old = {0};
+    int error = warm_key_is_long(key_len) ? long_reserve(write, space, &lookup, &data, &old)
+                                          : short_reserve(write, space, &lookup, &data, &old);
+    if (error) {
+        return error;
     }
     warm_item_encode(item, &lookup, data.mv_data);
     write->format = warm_format_with(write->format, item);
@@ -335,7 +381,7 @@ int warm_put_record(struct warm_write *write, const struct tiers_record *record)
 
 static bool is_small(const struct warm_write *write, size_t key_len, size_t stored_len)
 {
-    return key_len + stored_len <= write->warm->page_bytes / 4;
+    return !warm_key_is_long(key_len) && key_len + stored_len <= write->warm->page_bytes / 4;
 }
 
 /* Whether the record may make a small item without claims, in the space and before the key `end`. */
@@ -360,7 +406,7 @@ int warm_put_run(struct warm_write *write, const struct tiers_record *const *rec
         return error;
     }
     MDB_val key = warm_val(tiers_record_key(records[0]), records[0]->key_len);
-    MDB_val end = key;
+    MDB_val end = warm_short_bound(&key);
     MDB_val data;
     int rc = mdb_cursor_get(cursor, &end, &data, MDB_SET_RANGE);
     if (rc != 0 || !run_takes(write, space, records[WARM_RUN_MIN - 1], &end)) {
@@ -403,9 +449,15 @@ int warm_delete(struct warm_write *write, enum tiers_space space, const void *ke
     }
     const MDB_val deleted = warm_val(key, key_len);
     warm_census_follow(&write->census, space, &deleted, &old, NULL);
-    /* The look-up has left the cursor on the item. */
     digest_follow(write, space, key, key_len, old.digest, 0);
-    error = warm_write_error(write, mdb_cursor_del(write->cursors[space], 0));
+    if (warm_key_is_long(key_len)) {
+        const struct warm_long_keys keys = warm_write_long_keys(write, space);
+        write->usage.long_keys--;
+        write->long_changes++;
+        error = warm_write_error(write, warm_long_delete(&keys, &deleted));
+    } else { /* The look-up has left the cursor on the item. */
+        error = warm_write_error(write, mdb_cursor_del(write->cursors[space], 0));
+    }
     if (error == 0 && old.cold) {
         error = warm_segment_live_remove(write, &old.location);
     }

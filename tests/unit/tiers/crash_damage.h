@@ -27,8 +27,8 @@ static inline bool scenario_scrub_spares(size_t number)
 static inline bool scenario_is_cold(struct tiers *tiers, size_t number,
                                     struct cold_location *ret_location)
 {
-    char key[32];
-    size_t key_len = model_key_text(number, key);
+    char key[MODEL_KEY_BYTES];
+    size_t key_len = scenario_key(number, key);
     struct warm_read *read = NULL;
     struct warm_item item;
     assert_int_equal(warm_read_open(tiers->warm, &read), 0);

@@ -76,6 +76,15 @@ static inline uint64_t scenario_random(uint64_t index, uint64_t i)
     return random_mix(&state);
 }
 
+/* Each tenth key is long. Half of those differ only at their ends. */
+static inline size_t scenario_key(size_t number, char *ret_key)
+{
+    static const int lengths[] = {512, 527, 1005, 2048};
+    const size_t n = model_key_text(number % 20 == 3 ? 3 : number, ret_key);
+    const int rest = lengths[number / 20 % 4] - (int)n;
+    return number % 10 != 3 ? n : n + (size_t)sprintf(ret_key + n, "%0*zu", rest, number);
+}
+
 /* One mutation of a group. */
 struct scenario_change {
     size_t number;
@@ -150,6 +159,7 @@ static inline void scenario_group_imagine(struct model *model, enum scenario_kin
 static inline struct model *scenario_model_at(enum scenario_kind kind, uint64_t index)
 {
     struct model *model = model_new(SCENARIO_KEYS);
+    model->key_make = scenario_key;
     while (model->index < index) {
         scenario_group_imagine(model, kind);
     }
@@ -173,8 +183,8 @@ static inline void scenario_key_check(struct scenario *scenario, struct tiers_re
     struct model *model = scenario->model;
     const struct model_key *at = &model->keys[number];
     const struct tiers_record *record = NULL;
-    char key[32];
-    size_t key_len = model_key_text(number, key);
+    char key[MODEL_KEY_BYTES];
+    size_t key_len = scenario_key(number, key);
     int error = tiers_reader_get_wait(reader, TIERS_SPACE_USER, key, key_len, &record);
     if (error != 0 && scenario->failures && error != TIERS_NOT_FOUND) {
         return;
@@ -183,25 +193,25 @@ static inline void scenario_key_check(struct scenario *scenario, struct tiers_re
         return;
     }
     if (number == scenario->damaged) {
-        scenario_defect(scenario, "%s is damaged, but reads as %s", key, tiers_strerror(error));
+        scenario_defect(scenario, "%.32s is damaged, but reads as %s", key, tiers_strerror(error));
     }
     if (!at->exists) {
         if (error == 0) {
             tiers_record_release(record);
         }
         if (error != TIERS_NOT_FOUND) {
-            scenario_defect(scenario, "%s was deleted, but reads as %s", key,
+            scenario_defect(scenario, "%.32s was deleted, but reads as %s", key,
                             tiers_strerror(error));
         }
         return;
     }
     if (error != 0) {
-        scenario_defect(scenario, "%s: %s", key, tiers_strerror(error));
+        scenario_defect(scenario, "%.32s: %s", key, tiers_strerror(error));
     }
     if (tiers_record_meta(record)->mod_revision != at->meta.mod_revision ||
         memcmp(tiers_record_meta(record), &at->meta, sizeof(at->meta)) != 0 ||
         record->value_len != at->value_len || !model_value_check(number, record, model->value)) {
-        scenario_defect(scenario, "%s has the value of revision %llu in place of %llu", key,
+        scenario_defect(scenario, "%.32s has the value of revision %llu in place of %llu", key,
                         (unsigned long long)tiers_record_meta(record)->mod_revision,
                         (unsigned long long)at->meta.mod_revision);
     }
@@ -570,6 +580,7 @@ static inline struct scenario *scenario_new(void)
     }
     struct fixture *f = scenario->f = fixture_new();
     scenario->damaged = SIZE_MAX;
+    f->options.long_keys = true;
     snprintf(scenario->base, sizeof(scenario->base), "%s/base", f->folder);
     snprintf(scenario->work, sizeof(scenario->work), "%s/work", f->folder);
     snprintf(scenario->graves, sizeof(scenario->graves), "%s/graves", f->folder);

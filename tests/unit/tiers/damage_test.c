@@ -155,16 +155,30 @@ static void any_byte_of_the_meta_pages_may_flip(void **state)
     assert_true(refused > 80);
 }
 
+/* Of the oldest segment in the prepared state. */
+static const char *segment_name(const struct scenario *scenario)
+{
+    static char name[32];
+    char path[TEMP_FOLDER_PATH_BYTES + 64];
+    unsigned id = 0;
+    do {
+        assert_true(++id < 100);
+        snprintf(name, sizeof(name), "cold/%016x.seg", id);
+        snprintf(path, sizeof(path), "%s/%s", scenario->base, name);
+    } while (access(path, F_OK) != 0);
+    return name;
+}
+
 static void any_bit_of_a_segment_may_flip(void **state)
 {
-    flips_try(*state, "cold/0000000000000002.seg", PAGE_BYTES);
+    flips_try(*state, segment_name(*state), PAGE_BYTES);
 }
 
 static void any_bit_of_a_segments_header_may_flip(void **state)
 {
     uint64_t refused = 0;
     for (off_t at = 0; at < 32; at++) {
-        refused += flip_try(*state, "cold/0000000000000002.seg", at, (unsigned)at % 8);
+        refused += flip_try(*state, segment_name(*state), at, (unsigned)at % 8);
     }
     assert_int_equal(refused, 32);
 }
@@ -184,7 +198,7 @@ static void cut_try(struct scenario *scenario, const char *name, off_t bytes)
 
 static void a_file_may_be_cut_anywhere(void **state)
 {
-    static const char *const names[] = {"warm/data.mdb", "cold/0000000000000002.seg"};
+    const char *const names[] = {"warm/data.mdb", segment_name(*state)};
     for (size_t i = 0; i < 2; i++) {
         off_t size = base_bytes(*state, names[i]);
         for (int part = 1; part <= 20; part++) {

@@ -18,6 +18,7 @@
 #include <string.h>
 
 #define MODEL_VALUE_BYTES_MAX (64u << 10)
+#define MODEL_KEY_BYTES       (TIERS_LONG_KEY_BYTES_MAX + 1)
 
 struct model_key {
     bool exists;
@@ -28,10 +29,16 @@ struct model_key {
 struct model {
     size_t n;
     struct model_key *keys;
+    size_t (*key_make)(size_t number, char *ret_key); /* At first model_key_text */
     uint64_t index;
     uint64_t revision;
     unsigned char value[MODEL_VALUE_BYTES_MAX]; /* Scratch */
 };
+
+static inline size_t model_key_text(size_t number, char ret_key[32])
+{
+    return (size_t)snprintf(ret_key, 32, "key/%07zu", number);
+}
 
 static inline struct model *model_new(size_t n)
 {
@@ -40,6 +47,7 @@ static inline struct model *model_new(size_t n)
         abort();
     }
     model->n = n;
+    model->key_make = model_key_text;
     return model;
 }
 
@@ -47,11 +55,6 @@ static inline void model_free(struct model *model)
 {
     free(model->keys);
     free(model);
-}
-
-static inline size_t model_key_text(size_t number, char ret_key[32])
-{
-    return (size_t)snprintf(ret_key, 32, "key/%07zu", number);
 }
 
 /* Later revisions have text as their values, earlier ones random bytes. */
@@ -112,8 +115,8 @@ static inline bool model_value_check(size_t number, const struct tiers_record *r
 static inline int model_put(struct tiers *tiers, struct model *model, size_t number,
                             size_t value_len)
 {
-    char key[32];
-    size_t key_len = model_key_text(number, key);
+    char key[MODEL_KEY_BYTES];
+    size_t key_len = model->key_make(number, key);
     struct model_key *at = &model->keys[number];
     uint64_t revision = tiers_revision_next(tiers);
     model->revision = revision;
@@ -131,8 +134,8 @@ static inline int model_put(struct tiers *tiers, struct model *model, size_t num
 
 static inline int model_delete(struct tiers *tiers, struct model *model, size_t number)
 {
-    char key[32];
-    size_t key_len = model_key_text(number, key);
+    char key[MODEL_KEY_BYTES];
+    size_t key_len = model->key_make(number, key);
     bool existed = false;
     uint64_t revision = tiers_revision_next(tiers);
     model->revision = revision;
@@ -150,8 +153,8 @@ static inline uint64_t model_hash(struct model *model)
     for (size_t i = 0; i < model->n; i++) {
         const struct model_key *at = &model->keys[i];
         if (at->exists) {
-            char key[32];
-            size_t key_len = model_key_text(i, key);
+            char key[MODEL_KEY_BYTES];
+            size_t key_len = model->key_make(i, key);
             struct tiers_claims claims = model_claims(i, at->meta.mod_revision);
             model_value_fill(i, at->meta.mod_revision, model->value, at->value_len);
             hash += record_digest(TIERS_SPACE_USER, key, key_len, model->value, at->value_len,
@@ -163,8 +166,8 @@ static inline uint64_t model_hash(struct model *model)
 
 static inline void model_expect(struct model *model, struct tiers_reader *reader, size_t number)
 {
-    char key[32];
-    size_t key_len = model_key_text(number, key);
+    char key[MODEL_KEY_BYTES];
+    size_t key_len = model->key_make(number, key);
     const struct tiers_record *record = NULL;
     const struct model_key *at = &model->keys[number];
     int error = tiers_reader_get_wait(reader, TIERS_SPACE_USER, key, key_len, &record);

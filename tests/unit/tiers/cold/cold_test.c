@@ -30,8 +30,10 @@ static void records_survive_reopening_where_their_locations_say(void **state)
 static void records_at_the_limits_survive(void **state)
 {
     struct fixture *f = *state;
-    static const size_t lengths[][2] = {
-        {1, 0}, {1, 1}, {TIERS_KEY_BYTES_MAX, 3}, {TIERS_KEY_BYTES_MAX, TIERS_VALUE_BYTES_MAX}};
+    static const size_t lengths[][2] = {{1, 0},
+                                        {1, 1},
+                                        {TIERS_LONG_KEY_BYTES_MAX, 3},
+                                        {TIERS_LONG_KEY_BYTES_MAX, TIERS_VALUE_BYTES_MAX}};
     struct sample samples[4];
     for (size_t i = 0; i < 4; i++) {
         sample_make(&samples[i], &f->random, lengths[i][0], lengths[i][1]);
@@ -50,7 +52,7 @@ static void sizes_out_of_range_are_refused(void **state)
     struct fixture *f = *state;
     struct tiers_meta meta = {0};
     struct cold_location location;
-    char key[TIERS_KEY_BYTES_MAX + 1] = {0};
+    char key[TIERS_LONG_KEY_BYTES_MAX + 1] = {0};
     assert_int_equal(cold_append(f->cold, TIERS_SPACE_USER, key, 0, &meta, "", 0, &location),
                      TIERS_INVALID);
     assert_int_equal(

@@ -26,7 +26,7 @@
 
 struct sample {
     enum tiers_space space;
-    unsigned char key[TIERS_KEY_BYTES_MAX];
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len;
     struct tiers_meta meta;
     unsigned char *value;

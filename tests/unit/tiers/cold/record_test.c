@@ -80,9 +80,13 @@ static void random_records_come_back_as_they_were(void **state)
 
 static void records_at_the_limits_come_back_as_they_were(void **state)
 {
-    static const size_t lengths[][2] = {
-        {1, 0},  {1, 1},  {TIERS_KEY_BYTES_MAX, 0},  {TIERS_KEY_BYTES_MAX, TIERS_VALUE_BYTES_MAX},
-        {7, 63}, {7, 64}, {8, TIERS_VALUE_BYTES_MAX}};
+    static const size_t lengths[][2] = {{1, 0},
+                                        {1, 1},
+                                        {TIERS_LONG_KEY_BYTES_MAX, 0},
+                                        {TIERS_LONG_KEY_BYTES_MAX, TIERS_VALUE_BYTES_MAX},
+                                        {7, 63},
+                                        {7, 64},
+                                        {8, TIERS_VALUE_BYTES_MAX}};
     struct random random = random_new();
     for (size_t i = 0; i < sizeof(lengths) / sizeof(*lengths); i++) {
         struct sample sample;

@@ -273,8 +273,8 @@ static void a_batch_with_an_invalid_part_is_refused_whole(void **state)
             assert_int_equal(batch_put(cut), TIERS_CORRUPT);
         }
     }
-    memcpy(batch + HEADER_BYTES, (unsigned char[]){9, 0, 2}, 3); /* A key of 512 bytes */
-    assert_int_equal(batch_put(HEADER_BYTES + 3 + 512), TIERS_CORRUPT);
+    memcpy(batch + HEADER_BYTES, (unsigned char[]){9, 1, 8}, 3); /* A key of 2049 bytes */
+    assert_int_equal(batch_put(HEADER_BYTES + 3 + 2049), TIERS_CORRUPT);
     store_turn(follower);
     const struct tiers_stats stats = fixture_stats(follower);
     assert_int_equal(stats.hints_received + stats.fetched_keys, 0);

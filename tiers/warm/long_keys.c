@@ -1,0 +1,258 @@
+/* See warm/long_keys.h. */
+#include "warm/long_keys.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define ROOT_NODE (UINT64_C(0xFF) << 56)
+
+/* The number of a node is encoded like the id of a segment. */
+static uint64_t node_of(const void *row_key)
+{
+    const MDB_val node = warm_val(row_key, WARM_LONG_NODE_BYTES);
+    return warm_segment_id(&node);
+}
+
+static void row_make(uint64_t node, const MDB_val *key, size_t at, struct warm_long_row *ret_row)
+{
+    const bool is_link = key->mv_size - at > WARM_LONG_PIECE_BYTES;
+    const size_t n = is_link ? WARM_LONG_PIECE_BYTES : key->mv_size - at;
+    assert(key->mv_size <= TIERS_LONG_KEY_BYTES_MAX);
+    warm_segment_key(node, ret_row->bytes);
+    if (n > 0) {
+        memcpy(ret_row->bytes + WARM_LONG_NODE_BYTES, (const char *)key->mv_data + at, n);
+    }
+    ret_row->bytes[WARM_LONG_NODE_BYTES + n] = 0;
+    ret_row->at = at;
+    ret_row->len = WARM_LONG_NODE_BYTES + n + is_link;
+}
+
+static int link_decode(const MDB_val *row_key, const MDB_val *data, uint64_t *ret_node)
+{
+    return warm_number_decode(row_key, data, ret_node) == 0 ? 0 : MDB_CORRUPTED;
+}
+
+int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_long_leaf *ret_leaf)
+{
+    uint64_t n = 0;
+    if (warm_long_is_link(row_key->mv_size)) {
+        return link_decode(row_key, data, &n) == 0 ? MDB_NOTFOUND : MDB_CORRUPTED;
+    }
+    const char *bytes = data->mv_data;
+    const MDB_val head = warm_val(bytes, WARM_NUMBER_ROW_BYTES);
+    if (data->mv_size < head.mv_size || warm_number_decode(row_key, &head, &n) != 0 ||
+        !warm_key_is_long(n) || n > TIERS_LONG_KEY_BYTES_MAX || n > data->mv_size - head.mv_size) {
+        return MDB_CORRUPTED;
+    }
+    *ret_leaf = (struct warm_long_leaf){
+        .space = (enum tiers_space)(node_of(row_key->mv_data) & 1),
+        .key = warm_val(bytes + head.mv_size, n),
+        .item = warm_val(bytes + head.mv_size + n, data->mv_size - head.mv_size - n)};
+    return 0;
+}
+
+/* ---- Reading ---- */
+
+void warm_long_row_first(enum tiers_space space, const MDB_val *key, struct warm_long_row *ret_row)
+{
+    row_make(ROOT_NODE | space, key, 0, ret_row);
+}
+
+int warm_long_row_next(const struct warm_long_keys *keys, const MDB_val *key,
+                       struct warm_long_row *row)
+{
+    MDB_val row_key = warm_val(row->bytes, row->len);
+    MDB_val data;
+    uint64_t node = 0;
+    int rc = mdb_get(keys->txn, keys->meta, &row_key, &data);
+    if (rc == 0 && (rc = link_decode(&row_key, &data, &node)) == 0) {
+        row_make(node, key, row->at + WARM_LONG_PIECE_BYTES, row);
+    }
+    return rc;
+}
+
+int warm_long_row_last(const struct warm_long_keys *keys, const MDB_val *key,
+                       struct warm_long_row *ret_row)
+{
+    int rc = 0;
+    warm_long_row_first(keys->space, key, ret_row);
+    while (rc == 0 && warm_long_is_link(ret_row->len)) {
+        rc = warm_long_row_next(keys, key, ret_row);
+    }
+    return rc;
+}
+
+/* The rows on the way to a key, up to its leaf or to the first absent link. */
+struct path {
+    struct warm_long_row rows[WARM_LONG_DEPTH_MAX];
+    size_t n;
+};
+
+static int path_find(const struct warm_long_keys *keys, const MDB_val *key, struct path *ret_path)
+{
+    struct warm_long_row *row = ret_path->rows;
+    int rc = 0;
+    warm_long_row_first(keys->space, key, row);
+    while (rc == 0 && warm_long_is_link(row->len)) {
+        row[1] = row[0];
+        rc = warm_long_row_next(keys, key, &row[1]);
+        row += rc == 0;
+    }
+    ret_path->n = (size_t)(row - ret_path->rows) + 1;
+    return rc;
+}
+
+int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *ret_item)
+{
+    struct warm_long_row row;
+    struct warm_long_leaf leaf;
+    MDB_val data;
+    int rc = warm_long_row_last(keys, key, &row);
+    MDB_val row_key = warm_val(row.bytes, row.len);
+    if (rc == 0 && (rc = mdb_get(keys->txn, keys->meta, &row_key, &data)) == 0 &&
+        (rc = warm_long_decode(&row_key, &data, &leaf)) == 0) {
+        *ret_item = leaf.item;
+    }
+    return rc;
+}
+
+/* Replaces a row's key by that of the next row of the same node. The number of a node alone comes before
+ * its first row. */
+static int row_step(const struct warm_long_keys *keys, MDB_val *row_key, MDB_val *ret_data)
+{
+    const MDB_val after = *row_key;
+    MDB_cursor *cursor = NULL;
+    int rc = mdb_cursor_open(keys->txn, keys->meta, &cursor);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = mdb_cursor_get(cursor, row_key, ret_data, MDB_SET_RANGE);
+    if (rc == 0 && mdb_cmp(keys->txn, keys->meta, row_key, &after) == 0) {
+        rc = mdb_cursor_get(cursor, row_key, ret_data, MDB_NEXT);
+    }
+    mdb_cursor_close(cursor);
+    if (rc == 0 && !warm_long_is_row(row_key)) {
+        return MDB_CORRUPTED;
+    }
+    return rc == 0 && node_of(row_key->mv_data) != node_of(after.mv_data) ? MDB_NOTFOUND : rc;
+}
+
+static int node_first(const struct warm_long_keys *keys, uint64_t node, MDB_val *ret_row_key,
+                      MDB_val *ret_data)
+{
+    unsigned char number[WARM_LONG_NODE_BYTES];
+    warm_segment_key(node, number);
+    MDB_val row_key = warm_val(number, sizeof(number));
+    int rc = row_step(keys, &row_key, ret_data);
+    *ret_row_key = rc == 0 ? row_key : (MDB_val){0};
+    return rc;
+}
+
+/* The first leaf that is this row or lies below it. */
+static int leaf_first(const struct warm_long_keys *keys, MDB_val row_key, MDB_val data,
+                      struct warm_long_leaf *ret_leaf)
+{
+    for (unsigned depth = 1; warm_long_is_link(row_key.mv_size); depth++) {
+        uint64_t node = 0;
+        int rc = depth < WARM_LONG_DEPTH_MAX ? link_decode(&row_key, &data, &node) : MDB_CORRUPTED;
+        if (rc != 0 || (rc = node_first(keys, node, &row_key, &data)) != 0) {
+            return rc == MDB_NOTFOUND ? MDB_CORRUPTED : rc;
+        }
+    }
+    return warm_long_decode(&row_key, &data, ret_leaf);
+}
+
+int warm_long_next(const struct warm_long_keys *keys, const MDB_val *after, MDB_val *ret_key,
+                   MDB_val *ret_item)
+{
+    struct path path;
+    struct warm_long_leaf leaf;
+    MDB_val row_key;
+    MDB_val data;
+    int rc = path_find(keys, after, &path);
+    if (rc != 0 && rc != MDB_NOTFOUND) {
+        return rc;
+    }
+    do {
+        const struct warm_long_row *row = &path.rows[--path.n];
+        row_key = warm_val(row->bytes, row->len);
+        rc = row_step(keys, &row_key, &data);
+    } while (rc == MDB_NOTFOUND && path.n > 0);
+    if (rc == 0 && (rc = leaf_first(keys, row_key, data, &leaf)) == 0) {
+        *ret_key = leaf.key;
+        *ret_item = leaf.item;
+    }
+    return rc;
+}
+
+/* ---- Writing ---- */
+
+/* Puts a link to a new node, and goes on to that. All nodes have rows, except that of the link itself. So
+ * the last row names the highest number in use. */
+static int link_put(const struct warm_long_keys *keys, const MDB_val *key,
+                    struct warm_long_row *row)
+{
+    MDB_cursor *cursor = NULL;
+    MDB_val last;
+    int rc = mdb_cursor_open(keys->txn, keys->meta, &cursor);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = mdb_cursor_get(cursor, &last, NULL, MDB_LAST);
+    mdb_cursor_close(cursor);
+    if (rc != 0) {
+        return rc;
+    }
+    uint64_t node = node_of(row->bytes);
+    if (warm_long_is_row(&last) && node_of(last.mv_data) > node) {
+        node = node_of(last.mv_data);
+    }
+    node = (node | 1) + 1 + keys->space;
+    unsigned char bytes[WARM_NUMBER_ROW_BYTES];
+    MDB_val row_key = warm_val(row->bytes, row->len);
+    MDB_val data = warm_val(bytes, sizeof(bytes));
+    warm_number_encode(&row_key, node, bytes);
+    rc = mdb_put(keys->txn, keys->meta, &row_key, &data, 0);
+    row_make(node, key, row->at + WARM_LONG_PIECE_BYTES, row);
+    return rc;
+}
+
+int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item,
+                      unsigned flags)
+{
+    struct warm_long_row row;
+    int rc = warm_long_row_last(keys, key, &row);
+    rc = rc == MDB_NOTFOUND ? 0 : rc;
+    while (rc == 0 && warm_long_is_link(row.len)) {
+        rc = link_put(keys, key, &row);
+    }
+    MDB_val row_key = warm_val(row.bytes, row.len);
+    MDB_val data = {.mv_size = WARM_NUMBER_ROW_BYTES + key->mv_size + item->mv_size};
+    if (rc == 0 &&
+        (rc = mdb_put(keys->txn, keys->meta, &row_key, &data, flags | MDB_RESERVE)) == 0) {
+        unsigned char *bytes = data.mv_data;
+        warm_number_encode(&row_key, key->mv_size, bytes);
+        memcpy(bytes + WARM_NUMBER_ROW_BYTES, key->mv_data, key->mv_size);
+        item->mv_data = bytes + WARM_NUMBER_ROW_BYTES + key->mv_size;
+    }
+    return rc;
+}
+
+/* A node that loses its last row takes its link with it. */
+int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key)
+{
+    struct path path;
+    int rc = path_find(keys, key, &path);
+    while (rc == 0) {
+        const struct warm_long_row *row = &path.rows[--path.n];
+        MDB_val row_key = warm_val(row->bytes, row->len);
+        MDB_val data;
+        rc = mdb_del(keys->txn, keys->meta, &row_key, NULL);
+        if (rc != 0 || path.n == 0 ||
+            (rc = node_first(keys, node_of(row->bytes), &row_key, &data)) != MDB_NOTFOUND) {
+            break;
+        }
+        rc = 0;
+    }
+    return rc;
+}

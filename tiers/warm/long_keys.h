@@ -1,0 +1,91 @@
+/* Keys above TIERS_KEY_BYTES_MAX, which is also LMDB's limit. They form a trie of pieces of 502 bytes.
+ *
+ * The key of a row is the number of a node (u64, big-endian, first byte 0xFF) and one piece. Each
+ * space has a root; the lowest bit of a node's number is its space.
+ *
+ *   row    its key                          its data
+ *   link   node, a whole piece, a zero byte u64 number of the next node, u64 check
+ *   leaf   node, the last piece             u64 length of the key, u64 check, the key, its item
+ *
+ * The check is that of warm/row.h. So the rows of a node are in the order of their keys, and any
+ * operation visits five nodes at most, however many keys begin alike. No node is empty.
+ *
+ * The rows lie in the tree "meta", behind its named rows. Earlier releases would report a further tree
+ * as damage; so they find the row of the format, and report that.
+ *
+ * The functions return an error of LMDB; MDB_CORRUPTED if a row fails its check. Their results point into
+ * the map. They run on the thread that has the transaction.
+ */
+#ifndef TIERS_WARM_LONG_KEYS_H
+#define TIERS_WARM_LONG_KEYS_H
+
+#include "warm/row.h"
+
+#define WARM_LONG_NODE_BYTES  8
+#define WARM_LONG_PIECE_BYTES (TIERS_KEY_BYTES_MAX - WARM_LONG_NODE_BYTES - 1)
+/* Rows on the way to a key, its leaf included. */
+#define WARM_LONG_DEPTH_MAX ((TIERS_LONG_KEY_BYTES_MAX - 1) / WARM_LONG_PIECE_BYTES + 1)
+
+/* The long keys of one space. */
+struct warm_long_keys {
+    MDB_txn *txn;
+    MDB_dbi meta;
+    enum tiers_space space;
+};
+
+/* The key of a row on the way to a long key. The row need not exist. */
+struct warm_long_row {
+    size_t at; /* Of its piece in the long key */
+    size_t len;
+    unsigned char bytes[TIERS_KEY_BYTES_MAX];
+};
+
+static inline bool warm_key_is_long(size_t key_len)
+{
+    return key_len > TIERS_KEY_BYTES_MAX;
+}
+
+/* The beginning of a key that LMDB can look for. No short key lies between the two. */
+static inline MDB_val warm_short_bound(const MDB_val *key)
+{
+    return (MDB_val){warm_key_is_long(key->mv_size) ? TIERS_KEY_BYTES_MAX : key->mv_size,
+                     key->mv_data};
+}
+
+/* Whether a row of "meta" or "segments" is a link or a leaf. */
+static inline bool warm_long_is_row(const MDB_val *row_key)
+{
+    return row_key->mv_size > WARM_LONG_NODE_BYTES && *(unsigned char *)row_key->mv_data == 0xFF;
+}
+
+static inline bool warm_long_is_link(size_t row_key_len)
+{
+    return row_key_len == TIERS_KEY_BYTES_MAX;
+}
+
+/* The first row on the way to a key, and the one after a link. MDB_NOTFOUND: the link is absent. */
+void warm_long_row_first(enum tiers_space space, const MDB_val *key, struct warm_long_row *ret_row);
+int warm_long_row_next(const struct warm_long_keys *keys, const MDB_val *key,
+                       struct warm_long_row *row);
+/* The last row on that way. After a failure it is the link that failed. */
+int warm_long_row_last(const struct warm_long_keys *keys, const MDB_val *key,
+                       struct warm_long_row *ret_row);
+
+/* The encoded item of a key. */
+int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *ret_item);
+/* The first long key behind `after`, which may be short or empty. */
+int warm_long_next(const struct warm_long_keys *keys, const MDB_val *after, MDB_val *ret_key,
+                   MDB_val *ret_item);
+/* Like mdb_put with MDB_RESERVE: `item` has a size, and gets the place for its bytes. */
+int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item,
+                      unsigned flags);
+int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key);
+
+struct warm_long_leaf {
+    enum tiers_space space;
+    MDB_val key, item;
+};
+/* Checks a row, but not its item. MDB_NOTFOUND: it is an intact link. */
+int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_long_leaf *ret_leaf);
+
+#endif
