@@ -23,7 +23,7 @@ struct history_change {
 
 /* Question and answer. An answer may be a part. It never divides the changes of one revision. */
 struct history_changes {
-    unsigned char from[TIERS_KEY_BYTES_MAX], to[TIERS_KEY_BYTES_MAX + 1];
+    unsigned char from[TIERS_LONG_KEY_BYTES_MAX], to[TIERS_LONG_KEY_BYTES_MAX + 1];
     size_t from_len, to_len; /* Keys before `to`. 0: there is no end */
     uint64_t after;
     size_t bytes_max;      /* It ends with the revision that reaches this size */

@@ -95,7 +95,7 @@ static int found_add(struct found *found, const struct tree_row *row)
         found->capacity = capacity;
     }
     if (found->keys == NULL || found->keys_used + row->key_len > found->keys_capacity) {
-        size_t capacity = 2 * found->keys_capacity + 256 * TREE_KEY_BYTES_MAX;
+        size_t capacity = 2 * found->keys_capacity + 64 * TREE_KEY_BYTES_MAX;
         unsigned char *grown = realloc(found->keys, capacity);
         if (grown == NULL) {
             return -ENOMEM;

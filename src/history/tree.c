@@ -120,6 +120,9 @@ static int level_write(const struct rows *rows, uint64_t revision, struct block_
         for (; i < rows->n; i++) {
             struct tree_row row;
             row_get(rows, i, &row);
+            if (rows->below != NULL && page.used == HEAD_BYTES && row.key_len > BLOCK_ROOM / 4) {
+                row.key_len = 0;
+            }
             if (!page_add(&page, &row, revision)) {
                 break;
             }

@@ -2,6 +2,8 @@
  * They lie in blocks, as a tree that is written once, level by level.
  *
  * A row of an upper level is the first row of a block below, with that block's number as position.
+ * No search compares the first row of an upper block, so a long key is left out there. Then two rows
+ * always fit.
  * In a block, the first two bytes say how many are used. A row there is, as LEB128 numbers: bytes
  * shared with the key before, further bytes and these, revision after the tree's own, position,
  * command. */
@@ -10,7 +12,7 @@
 
 #include "history/block.h"
 
-#define TREE_KEY_BYTES_MAX 511
+#define TREE_KEY_BYTES_MAX 2048
 
 /* A change of a key. */
 struct tree_row {
