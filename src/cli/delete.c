@@ -24,7 +24,7 @@
 struct deletion {
     struct tierkv_client *client;
     /* The functions below take a length: their prefix is so many of these bytes. */
-    unsigned char key[CALL_KEY_BYTES_MAX];
+    unsigned char key[TIERKV_LONG_KEY_BYTES_MAX];
     bool cannot_list;
     uint64_t deleted, revision;
     uint64_t steps; /* Requests that deleted something */

@@ -117,8 +117,8 @@ void identity_close(struct cli *cli)
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client)
 {
-    const struct tierkv_client_options options = {.endpoints = endpoints,
-                                                  .timeout_ms = (uint32_t)timeout_ms};
+    const struct tierkv_client_options options = {
+        .endpoints = endpoints, .timeout_ms = (uint32_t)timeout_ms, .long_keys = 1};
     return tierkv_client_open_secure(&options, &cli->security, ret_client);
 }
 

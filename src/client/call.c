@@ -83,12 +83,22 @@ int call_fail(struct tierkv_client *client, int error, const char *text)
     return error;
 }
 
+int call_key_check(struct tierkv_client *client, size_t key_len)
+{
+    client->status = 0;
+    if (key_len > 0 && key_len <= TIERKV_LONG_KEY_BYTES_MAX && call_shows(client, key_len)) {
+        return 0;
+    }
+    return call_fail(client, TIERKV_INVALID,
+                     client->long_keys ? "a key has 1 to 2048 bytes"
+                                       : "a key has 1 to 511 bytes, or up to 2048 with long_keys");
+}
+
 int call_target(struct tierkv_client *client, const char *prefix, const void *key, size_t key_len,
                 const char *query, char **ret_target)
 {
-    client->status = 0;
-    if (key == NULL || key_len == 0 || key_len > CALL_KEY_BYTES_MAX) {
-        return call_fail(client, TIERKV_INVALID, "a key has 1 to 511 bytes");
+    if (call_key_check(client, key != NULL ? key_len : 0) != 0) {
+        return TIERKV_INVALID;
     }
     char *target = endpoint_key_target(prefix, key, key_len, query);
     if (target == NULL) {

@@ -7,7 +7,8 @@
 
 #include <jansson.h>
 
-#define CALL_KEY_BYTES_MAX 511
+/* Of a client without `long_keys`. */
+#define CALL_SHORT_KEY_BYTES_MAX 511
 
 struct tierkv_client {
     struct exchange *exchange;
@@ -20,6 +21,7 @@ struct tierkv_client {
     char leader[ENDPOINT_BYTES_MAX];   /* From the last redirect; empty if not known */
     bool met; /* A server answered recently. If none does now, it may be starting again */
     uint32_t timeout_ms;
+    bool long_keys;
     long status;   /* HTTP status of the last answer */
     char code[32]; /* Of the last error that a server answered */
     char *change;  /* Answer to the last membership change; NULL if none */
@@ -29,6 +31,15 @@ struct tierkv_client {
     bool repeat;
     char error_text[1024];
 };
+
+/* Whether the program may see a key or a prefix of this length. */
+static inline bool call_shows(const struct tierkv_client *client, size_t key_len)
+{
+    return client->long_keys || key_len <= CALL_SHORT_KEY_BYTES_MAX;
+}
+
+/* 0, or TIERKV_INVALID and its text, if the client has no key of this length. */
+int call_key_check(struct tierkv_client *client, size_t key_len);
 
 struct call {
     const char *method;

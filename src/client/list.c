@@ -71,7 +71,8 @@ void tierkv_rows_free(struct tierkv_rows *rows)
 }
 
 /* Returns 0 or a TIERKV_ code. The caller frees the rows in any case. */
-static int rows_read(const json_t *root, struct tierkv_rows *rows)
+static int rows_read(const struct tierkv_client *client, const json_t *root,
+                     struct tierkv_rows *rows)
 {
     const json_t *keys = json_object_get(root, "keys"), *one;
     const json_t *prefixes = json_object_get(root, "prefixes");
@@ -88,7 +89,7 @@ static int rows_read(const json_t *root, struct tierkv_rows *rows)
     }
     json_array_foreach(keys, i, one)
     {
-        status = status == 0 ? row_read(one, &rows->rows[rows->n++]) : status;
+        status = status == 0 ? row_add(client, one, rows->rows, &rows->n) : status;
     }
     json_array_foreach(prefixes, i, one)
     {
@@ -97,6 +98,10 @@ static int rows_read(const json_t *root, struct tierkv_rows *rows)
         if (text == NULL && row_read(one, &beginning) != 0) { /* It is not UTF-8 */
             row_close(&beginning);
             return TIERKV_PROTOCOL;
+        }
+        if (!call_shows(client, text != NULL ? strlen(text) : beginning.key_len)) {
+            row_close(&beginning);
+            continue;
         }
         char *copy = text != NULL ? strdup(text) : beginning.key;
         if (copy == NULL) {
@@ -115,7 +120,7 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
     json_t *root = row_json_load(answer->body, answer->body_len);
     int status = rows == NULL   ? TIERKV_NO_MEMORY
                  : root == NULL ? TIERKV_PROTOCOL
-                                : rows_read(root, rows);
+                                : rows_read(client, root, rows);
 
     json_decref(root);
     if (status != 0) {

@@ -1,6 +1,7 @@
 /* See row.h. */
 #include "client/row.h"
 
+#include "client/call.h"
 #include "common/base64.h"
 
 #include <ctype.h>
@@ -116,6 +117,18 @@ int row_read(const json_t *object, struct tierkv_row *row)
         status = TIERKV_PROTOCOL;
     }
     return status == 0 ? row_bytes_read(object, "value", &row->value, &row->value_len) : status;
+}
+
+int row_add(const struct tierkv_client *client, const json_t *object, struct tierkv_row *rows,
+            size_t *n)
+{
+    const int status = row_read(object, &rows[*n]);
+    if (status == 0 && !call_shows(client, rows[*n].key_len)) {
+        row_close(&rows[*n]);
+    } else {
+        ++*n;
+    }
+    return status;
 }
 
 void row_close(struct tierkv_row *row)

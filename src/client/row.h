@@ -16,6 +16,9 @@ uint64_t row_number(const json_t *object, const char *name);
 /* Reads a row. Its texts are the caller's: row_close(), also after a failure. 0, TIERKV_PROTOCOL or
  * TIERKV_NO_MEMORY. */
 int row_read(const json_t *object, struct tierkv_row *row);
+/* row_read() into rows[*n]. Counts the row, also after a failure, unless the program may not see it. */
+int row_add(const struct tierkv_client *client, const json_t *object, struct tierkv_row *rows,
+            size_t *n);
 void row_close(struct tierkv_row *row);
 
 /* Finds `name` or NAME_base64. *ret_bytes comes from malloc, with a NUL at the end; it stays as it is if there

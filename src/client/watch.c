@@ -42,14 +42,14 @@ static char *poll_target(const struct watch *watch)
 
 static int events_tell(struct watch *watch, const json_t *events, uint64_t revision)
 {
-    size_t n = json_array_size(events), i;
-    struct tierkv_row *rows = calloc(n + 1, sizeof(*rows));
+    size_t n = 0, i;
+    struct tierkv_row *rows = calloc(json_array_size(events) + 1, sizeof(*rows));
     const json_t *event;
     int status = rows != NULL ? 0 : TIERKV_NO_MEMORY;
 
     json_array_foreach(events, i, event)
     {
-        status = status == 0 ? row_read(event, &rows[i]) : status;
+        status = status == 0 ? row_add(watch->client, event, rows, &n) : status;
     }
     if (status == 0) {
         watch->after = revision;
@@ -114,9 +114,8 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
                           .begun = options->after != 0};
     bool answered = false;
 
-    if (!options->is_prefix && options->key_len == 0) {
-        client->status = 0;
-        return call_fail(client, TIERKV_INVALID, "a key has 1 to 511 bytes");
+    if (!options->is_prefix && call_key_check(client, options->key_len) != 0) {
+        return TIERKV_INVALID;
     }
     while (watch.result == 0) {
         int status = poll_run(&watch);

@@ -192,7 +192,7 @@ static int operation_add(struct target *target, const struct tierkv_row *row,
 
 int target_delete(struct target *target, const struct tierkv_row *row)
 {
-    return row->key_len > CALL_KEY_BYTES_MAX
+    return row->key_len > TIERKV_LONG_KEY_BYTES_MAX
                ? CLI_OK
                : operation_add(target, row,
                                &(struct tierkv_operation){.change = TIERKV_CHANGE_DELETE});
@@ -226,10 +226,10 @@ int target_keep(struct target *target, const struct tierkv_row *row)
 
 int target_put(struct target *target, const struct tierkv_row *row)
 {
-    if (row->key_len > CALL_KEY_BYTES_MAX) {
+    if (row->key_len > TIERKV_LONG_KEY_BYTES_MAX) {
         char text[64];
         snprintf(text, sizeof(text), "has %zu bytes, and at most %d are possible", row->key_len,
-                 CALL_KEY_BYTES_MAX);
+                 TIERKV_LONG_KEY_BYTES_MAX);
         return target_refuse(target, row->key, row->key_len, text);
     }
     enum lease_finding finding;
