@@ -27,7 +27,7 @@ const char *config_prefix_next(const char **at, struct config_prefix *ret_prefix
             text += 2;
         }
         if (ret_prefix->len == CONFIG_PREFIX_BYTES_MAX) {
-            return "is longer than a key can be: 511 bytes";
+            return "is longer than a key can be: 2048 bytes";
         }
         ret_prefix->bytes[ret_prefix->len++] = byte;
     }

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#define CONFIG_PREFIX_BYTES_MAX 511
+#define CONFIG_PREFIX_BYTES_MAX 2048
 
 struct config_prefix {
     size_t len;

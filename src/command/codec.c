@@ -108,12 +108,12 @@ static bool op_of_txn(const struct command_op *op)
     case COMMAND_OP_DELETE:
         return op_bare(op);
     case COMMAND_OP_DELETE_RANGE:
-        return op_plain(op) && op->value_len <= TIERS_KEY_BYTES_MAX && op->flags == 0 &&
+        return op_plain(op) && op->value_len <= TIERS_LONG_KEY_BYTES_MAX && op->flags == 0 &&
                op->expires_ms == 0;
     case COMMAND_OP_GUARD:
         return guard_valid(op);
     case COMMAND_OP_GUARD_RANGE:
-        return op_plain(op) && op->value_len <= TIERS_KEY_BYTES_MAX;
+        return op_plain(op) && op->value_len <= TIERS_LONG_KEY_BYTES_MAX;
     case COMMAND_OP_REQUEST:
         return op_bare(op) && op->key_len == COMMAND_REQUEST_BYTES;
     case COMMAND_OP_AUTHOR:
@@ -134,7 +134,7 @@ static bool op_of_naming(const struct command_op *op)
 /* Whether a command of this type may have this operation. */
 static bool op_valid(enum command_type type, const struct command_op *op)
 {
-    if (op->key_len == 0 || op->key_len > TIERS_KEY_BYTES_MAX ||
+    if (op->key_len == 0 || op->key_len > TIERS_LONG_KEY_BYTES_MAX ||
         op->value_len > TIERS_VALUE_BYTES_MAX) {
         return false;
     }

@@ -108,7 +108,8 @@ enum command_type {
     COMMAND_NAMING = 13,  /* Changes services, their nodes and checks: all steps, or none */
     COMMAND_GRANT = 14,   /* Changes users and roles */
 };
-/* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. */
+/* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. And it
+ * allows keys and bounds of ranges above TIERS_KEY_BYTES_MAX. */
 #define COMMAND_CLUSTER_VERSION_NOW 2
 
 enum command_op_type {

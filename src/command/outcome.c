@@ -146,7 +146,7 @@ int outcome_next(struct outcome_reader *reader, struct outcome_change *ret_chang
         return TIERS_CORRUPT;
     }
     size_t key_len = little_endian_get(next + 12, 2);
-    if (left - CHANGE_BYTES < key_len || key_len == 0 || key_len > TIERS_KEY_BYTES_MAX) {
+    if (left - CHANGE_BYTES < key_len || key_len == 0 || key_len > TIERS_LONG_KEY_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
     uint32_t command = (uint32_t)little_endian_get(next + 8, 4);

@@ -357,14 +357,14 @@ static struct former *former_new(struct watching *watching, const struct watcher
                                  const struct watch_page *page)
 {
     const struct watch_event *first = page->events, *last = page->events;
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
     struct former *former = malloc(sizeof(*former));
 
     for (size_t i = 1; i < page->n; i++) {
         first = keys_compare(&page->events[i], first) < 0 ? &page->events[i] : first;
         last = keys_compare(&page->events[i], last) > 0 ? &page->events[i] : last;
     }
-    size_t end_len = range_key_end(last->key, last->key_len, TIERS_KEY_BYTES_MAX, end);
+    size_t end_len = range_key_end(last->key, last->key_len, TIERS_LONG_KEY_BYTES_MAX, end);
     uint64_t after = page->events[0].revision - 1;
     const struct range_keys keys = {
         .from = first->key, .from_len = first->key_len, .to = end, .to_len = end_len};

@@ -20,8 +20,8 @@ static struct hub *hub_of(const struct subscriber *subscriber)
 /* The range of a longest key ends with the next key, and so behind a grant of that key. */
 struct scope subscriber_scope(const struct range_keys *keys)
 {
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
-    if (keys->from_len == TIERS_KEY_BYTES_MAX &&
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
+    if (keys->from_len == TIERS_LONG_KEY_BYTES_MAX &&
         h2o_memis(end, range_prefix_end(keys->from, keys->from_len, end), keys->to, keys->to_len)) {
         return scope_key(keys->from, keys->from_len);
     }

@@ -10,9 +10,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GRANTS_NAME_BYTES_MAX     128 /* Of a user, a role, and the label of a token */
-#define GRANTS_BOUND_BYTES_MAX    512 /* The longest key, and a NUL behind it */
-#define GRANTS_PASSWORD_BYTES_MAX 127 /* Of its hash, as text */
+#define GRANTS_NAME_BYTES_MAX     128  /* Of a user, a role, and the label of a token */
+#define GRANTS_BOUND_BYTES_MAX    2049 /* The longest key, and a NUL behind it */
+#define GRANTS_PASSWORD_BYTES_MAX 127  /* Of its hash, as text */
 #define GRANTS_DIGEST_BYTES       32
 #define GRANTS_USERS_MAX          4096
 #define GRANTS_ROLES_MAX          1024

@@ -33,10 +33,10 @@ static bool add_put(struct body_puts *puts, const struct body_member *member,
 {
     size_t shown = utf8_prefix(member->name, member->name_len < 100 ? member->name_len : 100);
 
-    if (member->name_len == 0 || member->name_len > TIERS_KEY_BYTES_MAX) {
+    if (member->name_len == 0 || member->name_len > TIERS_LONG_KEY_BYTES_MAX) {
         return body_refuse(ret_error, 400, "invalid_key",
                            "a key has %zu bytes; 1 to %d are allowed", member->name_len,
-                           TIERS_KEY_BYTES_MAX);
+                           TIERS_LONG_KEY_BYTES_MAX);
     }
     if (member->kind == BODY_NULL) {
         return body_refuse(ret_error, 400, "invalid_value",

@@ -15,6 +15,8 @@
 
 /* Of a name, with its NUL. All known ones are much shorter. */
 #define NAME_BYTES 64
+/* Of a value that is no text, with its NUL. */
+#define VALUE_BYTES 1024
 
 /* ---- Kinds of values ---- */
 
@@ -65,17 +67,11 @@ static bool digits_read(const char **text, uint64_t *ret_number)
     return digits > 0 && errno == 0;
 }
 
-static bool value_read(const struct parameter *parameter, const struct parameter_text *text,
-                       char *values)
+static bool value_read(const struct parameter *parameter, const char *value, char *values)
 {
-    const char *value = text->bytes;
     void *member = values + parameter->at;
     uint64_t number;
 
-    if (parameter->kind == PARAMETER_TEXT) {
-        memcpy(member, text, offsetof(struct parameter_text, bytes) + text->n + 1);
-        return text->n >= parameter->min && text->n <= parameter->max;
-    }
     switch (parameter->kind) {
     case PARAMETER_FLAG:
         return parameter_flag_read(value, member);
@@ -146,7 +142,7 @@ static void value_refuse(const struct parameter *parameter, const char *value,
 static bool text_decode(const char *text, size_t n, size_t room, char *ret_text, size_t *ret_n,
                         bool *ret_whole)
 {
-    char decoded[3 * PARAMETER_TEXT_BYTES];
+    char decoded[3 * VALUE_BYTES];
     size_t most = 3 * room;
 
     if (n > most) {
@@ -169,6 +165,7 @@ static bool text_decode(const char *text, size_t n, size_t room, char *ret_text,
 struct parsing {
     const struct parameter_list *parameters;
     char *values;
+    char *room; /* For the next text */
     uint64_t given;
     char *error_text;
 };
@@ -180,9 +177,33 @@ static bool malformed(struct parsing *parsing)
     return false;
 }
 
-static bool parameter_read(struct parsing *parsing, const char *name,
-                           const struct parameter_text *value, bool whole)
+static bool text_take(struct parsing *parsing, const struct parameter *parameter, const char *text,
+                      size_t n)
 {
+    assert(parsing->room != NULL);
+    const long length = uri_decode(text, n, parsing->room);
+    if (length < 0) {
+        return malformed(parsing);
+    }
+    const struct parameter_text decoded = {(size_t)length, parsing->room};
+    if (decoded.n < parameter->min || decoded.n > parameter->max) {
+        value_refuse(parameter, "", parsing->error_text);
+        return false;
+    }
+    memcpy(parsing->values + parameter->at, &decoded, sizeof(decoded));
+    parsing->room += decoded.n;
+    return true;
+}
+
+static bool parameter_read(struct parsing *parsing, const char *name, const char *text, size_t n)
+{
+    char value[VALUE_BYTES];
+    size_t value_n;
+    bool whole;
+
+    if (!text_decode(text, n, sizeof(value), value, &value_n, &whole)) {
+        return malformed(parsing);
+    }
     /* Some pages add a number by this name to bypass caches. */
     if (strcmp(name, "_") == 0) {
         return true;
@@ -192,14 +213,17 @@ static bool parameter_read(struct parsing *parsing, const char *name,
         if (strcmp(name, parameter->name) != 0) {
             continue;
         }
-        if (parameter->kind != PARAMETER_TEXT && memchr(value->bytes, '\0', value->n) != NULL) {
+        parsing->given |= UINT64_C(1) << i;
+        if (parameter->kind == PARAMETER_TEXT) {
+            return text_take(parsing, parameter, text, n);
+        }
+        if (memchr(value, '\0', value_n) != NULL) {
             return malformed(parsing);
         }
         if (whole && value_read(parameter, value, parsing->values)) {
-            parsing->given |= UINT64_C(1) << i;
             return true;
         }
-        value_refuse(parameter, value->bytes, parsing->error_text);
+        value_refuse(parameter, value, parsing->error_text);
         return false;
     }
     unknown_tell(parsing->parameters, name, parsing->error_text);
@@ -211,28 +235,34 @@ static bool pair_read(struct parsing *parsing, const char *text, size_t n)
 {
     const char *equals = memchr(text, '=', n);
     size_t name_len = equals != NULL ? (size_t)(equals - text) : n;
-    const char *value_text = text + name_len + (equals != NULL);
+    const char *value = text + name_len + (equals != NULL);
     char name[NAME_BYTES];
-    struct parameter_text value;
     size_t name_n;
-    bool whole_name, whole;
+    bool whole;
 
-    if (!text_decode(text, name_len, sizeof(name), name, &name_n, &whole_name) ||
-        memchr(name, '\0', name_n) != NULL ||
-        !text_decode(value_text, (size_t)(text + n - value_text), sizeof(value.bytes), value.bytes,
-                     &value.n, &whole)) {
+    if (!text_decode(text, name_len, sizeof(name), name, &name_n, &whole) ||
+        memchr(name, '\0', name_n) != NULL) {
         return malformed(parsing);
     }
-    return n == 0 || parameter_read(parsing, name, &value, whole);
+    return n == 0 || parameter_read(parsing, name, value, (size_t)(text + n - value));
 }
 
 bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
                       void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                       char error_text[URI_ERROR_BYTES])
 {
+    return parameters_parse_texts(list, text, n, NULL, ret_struct, struct_bytes, ret_given,
+                                  error_text);
+}
+
+bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
+                            char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
+                            char error_text[URI_ERROR_BYTES])
+{
     const char *end = text + n;
     _Alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
-    struct parsing parsing = {.parameters = list, .values = values, .error_text = error_text};
+    struct parsing parsing = {
+        .parameters = list, .values = values, .room = room, .error_text = error_text};
     bool ok = true;
 
     assert(struct_bytes <= sizeof(values));

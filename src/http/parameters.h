@@ -13,12 +13,11 @@ enum parameter_kind {
     PARAMETER_TEXT,     /* struct parameter_text; from `min` to `max` bytes of any kind */
 };
 
-#define PARAMETER_TEXT_BYTES    1024
-#define PARAMETERS_STRUCT_BYTES 8192 /* The largest struct */
+#define PARAMETERS_STRUCT_BYTES 512 /* The largest struct */
 
 struct parameter_text {
     size_t n;
-    char bytes[PARAMETER_TEXT_BYTES];
+    const char *bytes; /* In the room of parameters_parse_texts() */
 };
 
 struct parameter {
@@ -45,5 +44,9 @@ bool parameter_flag_read(const char *value, bool *ret_set);
 bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
                       void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                       char error_text[URI_ERROR_BYTES]);
+/* The same for a list that has texts. `room` has n bytes for them. */
+bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
+                            char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
+                            char error_text[URI_ERROR_BYTES]);
 
 #endif

@@ -11,8 +11,10 @@ static enum kv_error put_check(const struct kv_call *call, const struct kv_put *
     if (put->ignore_lease && put->lease != 0) {
         return KV_LEASE_PROVIDED;
     }
-    return put->key.n > TIERS_KEY_BYTES_MAX || put->value.n > call->value_bytes_max ? KV_TOO_LARGE
-                                                                                    : KV_OK;
+    if (put->key.n > TIERS_LONG_KEY_BYTES_MAX) {
+        return KV_KEY_TOO_LONG;
+    }
+    return put->value.n > call->value_bytes_max ? KV_TOO_LARGE : KV_OK;
 }
 
 /* ---- The layout ---- */

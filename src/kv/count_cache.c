@@ -3,7 +3,6 @@
 
 #include "tiers/tiers.h"
 
-#include <assert.h>
 #include <string.h>
 
 #define MARKS_MAX 16
@@ -12,7 +11,7 @@ struct mark {
     uint64_t revision, count;
     uint64_t used; /* By `uses`; 0: the mark is free */
     size_t from_len, to_len;
-    char from[TIERS_KEY_BYTES_MAX], to[TIERS_KEY_BYTES_MAX];
+    char bounds[2 * TIERS_KEY_BYTES_MAX]; /* `to`, then `from`. Longer ones get no mark */
 };
 
 static _Thread_local struct mark marks[MARKS_MAX];
@@ -21,7 +20,7 @@ static _Thread_local uint64_t uses;
 static bool mark_fits(const struct mark *mark, uint64_t revision, const struct kv_span *span)
 {
     return mark->used != 0 && mark->revision == revision &&
-           bytes_compare((struct kv_bytes){mark->to, mark->to_len}, span->to) == 0;
+           bytes_compare((struct kv_bytes){mark->bounds, mark->to_len}, span->to) == 0;
 }
 
 /* The mark that fits, or else the one unused for longest. */
@@ -42,21 +41,23 @@ void count_cache_set(uint64_t revision, const struct kv_span *span, uint64_t cou
 {
     struct mark *mark = mark_choose(revision, span);
 
-    assert(span->from.n <= sizeof(mark->from) && span->to.n <= sizeof(mark->to));
+    if (span->from.n + span->to.n > sizeof(mark->bounds)) {
+        return;
+    }
     *mark = (struct mark){.revision = revision,
                           .count = count,
                           .used = ++uses,
                           .from_len = span->from.n,
                           .to_len = span->to.n};
-    memcpy(mark->from, span->from.at, span->from.n);
-    memcpy(mark->to, span->to.at, span->to.n);
+    memcpy(mark->bounds + span->to.n, span->from.at, span->from.n);
+    memcpy(mark->bounds, span->to.at, span->to.n);
 }
 
 bool count_cache_find(uint64_t revision, const struct kv_span *span, struct kv_bytes *ret_from,
                       uint64_t *ret_count)
 {
     const struct mark *mark = mark_choose(revision, span);
-    const struct kv_bytes from = {mark->from, mark->from_len};
+    const struct kv_bytes from = {mark->bounds + mark->to_len, mark->from_len};
 
     if (!mark_fits(mark, revision, span) || bytes_compare(from, span->from) > 0) {
         return false;

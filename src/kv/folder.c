@@ -34,7 +34,7 @@ static void batch_add(struct batch *batch, struct tiers_access access)
 
 static bool is_prefix(const struct kv_span *span)
 {
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
     const size_t n = range_prefix_end(span->from.at, span->from.n, end);
 
     return bytes_compare(span->to, (struct kv_bytes){(const char *)end, n}) == 0;

@@ -54,8 +54,8 @@ struct kv_branch_options {
 };
 
 /* kv_txn() with the plan "if, then, else" -> call->result. It needs the rights of both branches. Errors also:
- * KV_EMPTY_KEY, KV_KEY_NOT_FOUND, KV_VALUE_PROVIDED, KV_LEASE_PROVIDED, KV_DUPLICATE_KEY, KV_TOO_LARGE, and those
- * of kv_range(). */
+ * KV_EMPTY_KEY, KV_KEY_NOT_FOUND, KV_VALUE_PROVIDED, KV_LEASE_PROVIDED, KV_DUPLICATE_KEY, KV_TOO_LARGE,
+ * KV_KEY_TOO_LONG, and those of kv_range(). */
 void kv_branch(struct kv_call *call, const struct kv_branch *branch,
                const struct kv_branch_options *options);
 

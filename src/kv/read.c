@@ -338,7 +338,7 @@ static enum kv_step page_fetched(struct kv_call *call)
                                        .to = listing->span.to.at,
                                        .to_len = listing->span.to.n,
                                        .keys_max = n,
-                                       .bytes_max = n * TIERS_KEY_BYTES_MAX};
+                                       .bytes_max = n * TIERS_LONG_KEY_BYTES_MAX};
     return kv_go(call, rest_counted, KV_STEP_READ);
 }
 

@@ -24,15 +24,15 @@ bool span_behind(struct arena *arena, struct kv_bytes key, struct kv_bytes *ret_
         return false;
     }
     ret_end->at = (const char *)end;
-    ret_end->n = range_key_end(key.at, key.n, TIERS_KEY_BYTES_MAX, end);
+    ret_end->n = range_key_end(key.at, key.n, TIERS_LONG_KEY_BYTES_MAX, end);
     return true;
 }
 
 /* A bound may be longer than any stored key. The stored keys before it are those up to its beginning. */
 static bool bound(struct arena *arena, struct kv_bytes *bytes)
 {
-    return bytes->n <= TIERS_KEY_BYTES_MAX ||
-           span_behind(arena, (struct kv_bytes){bytes->at, TIERS_KEY_BYTES_MAX}, bytes);
+    return bytes->n <= TIERS_LONG_KEY_BYTES_MAX ||
+           span_behind(arena, (struct kv_bytes){bytes->at, TIERS_LONG_KEY_BYTES_MAX}, bytes);
 }
 
 static bool is_zero_byte(struct kv_bytes bytes)
@@ -45,7 +45,7 @@ bool span_make(struct arena *arena, struct kv_bytes key, struct kv_bytes range_e
 {
     *ret_span = (struct kv_span){.from = key, .to = range_end, .single = range_end.n == 0};
     if (ret_span->single) {
-        ret_span->empty = key.n > TIERS_KEY_BYTES_MAX;
+        ret_span->empty = key.n > TIERS_LONG_KEY_BYTES_MAX;
         return ret_span->empty || span_behind(arena, key, &ret_span->to);
     }
     if (is_zero_byte(range_end)) {

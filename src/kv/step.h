@@ -47,6 +47,7 @@ enum kv_error {
     KV_DUPLICATE_KEY,
     KV_TOO_MANY_OPS,
     KV_TOO_LARGE,
+    KV_KEY_TOO_LONG,
 };
 
 /* Works until it needs something of the runner. */

@@ -25,8 +25,8 @@ static bool part_take(const struct grants *grants, const struct client_identity 
 /* A grant's bound may be longer than any key. The next key then takes its place. */
 static bool bound_keep(struct arena *arena, const void *bound, size_t n, struct kv_bytes *ret_bound)
 {
-    if (n > TIERS_KEY_BYTES_MAX) {
-        return span_behind(arena, (struct kv_bytes){bound, TIERS_KEY_BYTES_MAX}, ret_bound);
+    if (n > TIERS_LONG_KEY_BYTES_MAX) {
+        return span_behind(arena, (struct kv_bytes){bound, TIERS_LONG_KEY_BYTES_MAX}, ret_bound);
     }
     *ret_bound = (struct kv_bytes){arena_copy(arena, bound, n), n};
     return ret_bound->at != NULL;

@@ -227,7 +227,7 @@ static int rollback_next(void *context, struct backup_former *ret_key)
     }
     backup_former_decode(head, ret_key, &exists);
     size_t n = (size_t)ret_key->key_len + ret_key->value_len;
-    if (ret_key->key_len > TIERS_KEY_BYTES_MAX || ret_key->value_len > TIERS_VALUE_BYTES_MAX) {
+    if (ret_key->key_len > TIERS_LONG_KEY_BYTES_MAX || ret_key->value_len > TIERS_VALUE_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
     char *bytes = realloc(restore->key_and_value, n + 1);

@@ -92,7 +92,7 @@ struct replica_operation *replica_delete_new(const void *key, size_t key_len)
 struct replica_operation *replica_history_new(const void *key, size_t key_len, uint64_t before,
                                               size_t n_max, size_t bytes_max)
 {
-    if (key_len == 0 || key_len > TIERS_KEY_BYTES_MAX) {
+    if (key_len == 0 || key_len > TIERS_LONG_KEY_BYTES_MAX) {
         return NULL;
     }
     struct replica_operation *operation = operation_new(REPLICA_HISTORY);

@@ -34,6 +34,8 @@
     X(REPLICA_TOO_MANY_KEYS, -19,                                                                  \
       "the request covers more than 65536 keys, or 16 MiB of keys: divide it")                     \
     X(REPLICA_COLD_DISK, -30, "the cold disk of this node does not work")                          \
+    X(REPLICA_KEY_TOO_EARLY, -21,                                                                  \
+      "keys of more than 511 bytes need version 0.3 on all members of the cluster")                \
     X(REPLICA_TOO_EARLY, -20,                                                                      \
       "a member of the cluster runs an older version, which does not know this request")
 
@@ -141,7 +143,7 @@ struct replica_change {
 };
 
 struct replica_history {
-    unsigned char key[TIERS_KEY_BYTES_MAX];
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len;
     uint64_t before; /* Only versions before this revision; UINT64_MAX: all */
     size_t n_max, bytes_max;

@@ -15,6 +15,7 @@ static int engine_open(const char *warm_path, const char *cold_path, struct tier
     options.hot_bytes = HOT_BYTES;
     options.warm_bytes = WARM_BYTES;
     options.curve_off = true;
+    options.long_keys = true;
     options.compression_deferred = true;
     return tiers_open(&options, ret_tiers, NULL, 0);
 }

@@ -97,7 +97,7 @@ static int cold_watch_open(struct storage *storage, const struct config *config,
 static int open_keeping_warm(struct tiers_options *options, const char *keep_warm,
                              struct tiers **ret_tiers, char *error_text, size_t error_text_size)
 {
-    _Static_assert(CONFIG_PREFIX_BYTES_MAX == TIERS_KEY_BYTES_MAX, "any key can be a prefix");
+    _Static_assert(CONFIG_PREFIX_BYTES_MAX == TIERS_LONG_KEY_BYTES_MAX, "any key can be a prefix");
     const size_t n = config_prefixes_count(keep_warm);
     struct config_prefix *prefixes = calloc(n + 1, sizeof(*prefixes));
     struct tiers_key *keys = calloc(n + 1, sizeof(*keys));
@@ -148,6 +148,7 @@ int storage_open(struct storage *storage, const struct config *config,
     options.scrub_interval_ms = config->scrub_interval;
     options.policy = config->policy;
     options.curve_off = !config->curve;
+    options.long_keys = true;
     options.compression_deferred = true; /* Until every member can read it: see state/apply.c */
     options.context = storage;
     options.on_event = on_event;

@@ -87,7 +87,7 @@ static void fuzz_puts(const char *bytes, size_t n)
     assert(puts.n >= 1 && puts.n <= REPLICA_PUTS_MAX && puts.n == puts.object.n);
     for (size_t i = 0; i < puts.n; i++) {
         const struct replica_put *put = &puts.puts[i];
-        assert(put->key_len >= 1 && put->key_len <= TIERS_KEY_BYTES_MAX);
+        assert(put->key_len >= 1 && put->key_len <= TIERS_LONG_KEY_BYTES_MAX);
         assert(put->value_len <= VALUE_BYTES_MAX);
         assert(utf8_prefix(put->key, put->key_len) == put->key_len);
         assert(utf8_prefix(put->value, put->value_len) == put->value_len);

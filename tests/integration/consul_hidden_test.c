@@ -21,7 +21,7 @@ static void as_root(void)
 /* `grants` are the elements of a JSON list. */
 static void as_user(const char *name, const char *grants)
 {
-    char role[2048];
+    char role[4096];
     snprintf(role, sizeof(role), "{'grants':[%s]}", grants);
     consul_token = rights_user(&rights, name, role);
 }
@@ -107,12 +107,12 @@ static void hidden_keys_that_change_during_a_list_stay_hidden(void **state)
 
 static void a_grant_may_name_the_longest_key(void **state)
 {
-    char path[600], grant[600];
-    snprintf(path, sizeof(path), "/v1/kv/%0511d", 2);
+    char path[2100], grant[2100];
+    snprintf(path, sizeof(path), "/v1/kv/%02048d", 2);
     root_put(path, "hidden");
-    snprintf(path, sizeof(path), "/v1/kv/%0511d", 1);
+    snprintf(path, sizeof(path), "/v1/kv/%02048d", 1);
     root_put(path, "1");
-    snprintf(grant, sizeof(grant), "{'key':'%0511d','allow':['read']}", 1);
+    snprintf(grant, sizeof(grant), "{'key':'%02048d','allow':['read']}", 1);
     as_user("ann", grant);
     EXPECT_PICK("/v1/kv/0?recurse", "Value", "MQ==");
 }

@@ -217,7 +217,7 @@ static void a_large_tree_comes_whole_and_as_of_one_revision(void **state)
 
 static void errors_are_the_texts_of_consul(void **state)
 {
-    char *large = malloc(65538), path[1600] = "/v1/kv/";
+    char *large = malloc(65538), path[2100] = "/v1/kv/";
 
     consul_expect("GET", "/v1/kv/", NULL, 400, "Missing key name");
     consul_expect("PUT", "/v1/kv/", "x", 400, "Missing key name");
@@ -239,8 +239,8 @@ static void errors_are_the_texts_of_consul(void **state)
     large[65537] = '\0';
     consul_expect("PUT", "/v1/kv/a", large, 413,
                   "Request body(65537 bytes) too large, max size: 65536 bytes.");
-    memset(path + 7, 'k', 512);
-    consul_expect("GET", path, NULL, 400, "Key name is longer than 511 bytes");
+    memset(path + 7, 'k', 2049);
+    consul_expect("GET", path, NULL, 400, "Key name is longer than 2048 bytes");
     free(large);
 }
 

@@ -297,10 +297,13 @@ static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
     long left = seconds_left();
     assert_true(left + (long)(clock_now_ms() - began_ms) / 1000 >= 499);
 
-    char body[800];
+    char body[2800];
     snprintf(body, sizeof(body), "{\"key\":\"%0700d\"}", 0);
     assert_int_equal(post(etcd.address, "/v3/kv/put", body), 200);
-    IMPORT(CLI_REFUSED, "has 525 bytes", "--from-etcd", etcd.address);
+    IMPORT(0, "1 key set", "--from-etcd", etcd.address);
+    snprintf(body, sizeof(body), "{\"key\":\"%02732d\"}", 0);
+    assert_int_equal(post(etcd.address, "/v3/kv/put", body), 200);
+    IMPORT(CLI_REFUSED, "has 2049 bytes", "--from-etcd", etcd.address);
     IMPORT(0, "1 skipped", "--from-etcd", etcd.address, "--skip");
     IMPORT(CLI_REFUSED, "does not answer as Consul does", "--from-consul", etcd.address);
     expect_wrong_target(etcd.address, etcd.address);

@@ -57,7 +57,7 @@ static char next[1024]; /* The path of the next page; empty: there is none */
 /* The keys and then the prefixes of a page, each with a blank behind it. */
 static const char *page_of(const char *token, const char *path)
 {
-    static char text[2048];
+    static char text[4096];
     assert_int_equal(ask(token, "GET", path, NULL), 200);
     json_t *page = json_loads(last.body, 0, NULL), *item;
     size_t i, n = 0;
@@ -146,9 +146,9 @@ static void a_cursor_gives_no_right(void **state)
 
 static void a_right_on_a_longest_key_holds_for_lists_and_watches(void **state)
 {
-    char key[512], text[1024];
-    memset(key, 'z', 511);
-    key[511] = '\0';
+    char key[2049], text[2200];
+    memset(key, 'z', 2048);
+    key[2048] = '\0';
     snprintf(text, sizeof(text), ROLE("{'key':'%s','allow':['read','watch']}"), key);
     const char *token = rights_user(&rights, "lister", text);
     snprintf(text, sizeof(text), "/key/%s", key);

@@ -85,7 +85,7 @@ void http_run(const struct http_request *request, struct http_answer *ret_answer
         [HTTP_2] = CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE,
         [HTTP_2_UPGRADE] = CURL_HTTP_VERSION_2_0,
     };
-    char url[4096];
+    char url[16384];
     struct curl_slist *headers = must(curl_slist_append(NULL, "Expect:"));
     CURL *curl = must(curl_easy_init());
 

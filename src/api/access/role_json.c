@@ -84,7 +84,7 @@ static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct
         }
     }
     if (!valid) {
-        return "has a name that is no text of at most 511 bytes";
+        return "has a name that is no text of at most 2048 bytes";
     }
     const enum grant_extent extent = grant_forms[chosen].extent;
     if (n != 1 || (to.base != NULL && extent != GRANT_RANGE) ||

@@ -125,8 +125,8 @@ void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t len
         answer_text(req, loop, 400, text);
     } else if (decoded < 0) {
         answer_text(req, loop, 400, "Invalid URL escape in key name");
-    } else if (decoded > TIERS_KEY_BYTES_MAX) {
-        answer_text(req, loop, 400, "Key name is longer than 511 bytes");
+    } else if (decoded > TIERS_LONG_KEY_BYTES_MAX) {
+        answer_text(req, loop, 400, "Key name is longer than 2048 bytes");
     } else if (decoded == 0 && !lists && !(deletes && query_has(req, "recurse"))) {
         answer_text(req, loop, 400, "Missing key name");
     } else {

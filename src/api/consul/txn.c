@@ -36,7 +36,7 @@ static void succeed(struct runner *runner)
 static void fail(struct runner *runner)
 {
     const struct txn_state *state = runner->call.context;
-    char what[TIERS_KEY_BYTES_MAX + 128];
+    char what[TIERS_LONG_KEY_BYTES_MAX + 128];
     struct text json = {0};
 
     text_add_string(&json, "{\"Results\":null,\"Errors\":[");

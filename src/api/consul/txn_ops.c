@@ -103,9 +103,9 @@ static bool op_read(const struct body_object *object, size_t value_bytes_max, st
         return body_refuse(error, 400, "", "unknown KV verb \"%.*s\"",
                            verb_len < 40 ? (int)verb_len : 40, verb);
     }
-    if (op->key_len > TIERS_KEY_BYTES_MAX ||
+    if (op->key_len > TIERS_LONG_KEY_BYTES_MAX ||
         (op->key_len == 0 && !txn_verb_takes_prefix(op->verb))) {
-        return body_refuse(error, 400, "", "A key has 1 to 511 bytes");
+        return body_refuse(error, 400, "", "A key has 1 to 2048 bytes");
     }
     if (op->value_len > value_bytes_max) {
         return body_refuse(error, 413, "", "Value for key \"%.*s\" is too large (%zu > %zu bytes)",

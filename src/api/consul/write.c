@@ -282,7 +282,7 @@ void consul_kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 {
     static const char *const conditions[] = {"cas", "recurse", NULL};
     const bool recurses = query_has(req, "recurse");
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
     const struct kv_change change = {
         .type = recurses ? KV_CHANGE_DELETE_RANGE : KV_CHANGE_DELETE,
         .key = {key.base, key.len},

@@ -370,7 +370,7 @@ static enum etcd_error request_check(const struct etcd_auth *auth)
     }
     return permission->key.n >= GRANTS_BOUND_BYTES_MAX ||
                    permission->range_end.n > GRANTS_BOUND_BYTES_MAX
-               ? ETCD_TOO_LARGE
+               ? ETCD_KEY_TOO_LONG
                : ETCD_OK;
 }
 

@@ -63,6 +63,8 @@ enum etcd_error etcd_call_error_of_replica(int status)
         return ETCD_LEASE_NOT_FOUND;
     case REPLICA_LEASE_EXISTS:
         return ETCD_LEASE_EXISTS;
+    case REPLICA_KEY_TOO_EARLY:
+        return ETCD_KEY_TOO_EARLY;
     case REPLICA_TOO_MANY_KEYS:
         return ETCD_TOO_MANY_KEYS;
     case REPLICA_BUSY:
@@ -118,7 +120,8 @@ enum etcd_error etcd_call_error(const struct kv_call *call)
                                              [KV_LEASE_PROVIDED] = ETCD_LEASE_PROVIDED,
                                              [KV_DUPLICATE_KEY] = ETCD_DUPLICATE_KEY,
                                              [KV_TOO_MANY_OPS] = ETCD_TOO_MANY_OPS,
-                                             [KV_TOO_LARGE] = ETCD_TOO_LARGE};
+                                             [KV_TOO_LARGE] = ETCD_TOO_LARGE,
+                                             [KV_KEY_TOO_LONG] = ETCD_KEY_TOO_LONG};
     const struct runner *runner = (const struct runner *)call;
 
     switch (call->error) {

@@ -170,6 +170,18 @@ static enum kv_step candidates_changed(struct kv_call *call)
     }
 }
 
+/* Doubles the room, so that a long wait takes a bounded part of the arena. */
+static bool bounds_reserve(struct kv_call *call, size_t n)
+{
+    struct election *election = election_of(call);
+
+    if (n > election->bounds_bytes) {
+        election->bounds = arena_take(&call->arena, 2 * n);
+        election->bounds_bytes = election->bounds != NULL ? 2 * n : 0;
+    }
+    return election->bounds != NULL;
+}
+
 /* Waits for a change of this candidate's key; NULL: of any. It keeps nothing else of the candidates, since
  * each of them may be waiting, too. */
 static enum kv_step candidate_watch(struct kv_call *call, const struct kv_row *candidate)
@@ -179,7 +191,8 @@ static enum kv_step candidate_watch(struct kv_call *call, const struct kv_row *c
 
     *span = election->candidates;
     if (candidate != NULL) {
-        if (!span_make(&call->work, candidate->key, (struct kv_bytes){0}, span)) {
+        if (!span_make(&call->work, candidate->key, (struct kv_bytes){0}, span) ||
+            !bounds_reserve(call, span->from.n + span->to.n)) {
             return kv_fail_memory(call);
         }
         span->from.at = memcpy(election->bounds, span->from.at, span->from.n);
@@ -275,8 +288,8 @@ static enum kv_step keys_name(struct kv_call *call)
     election->lease = election->lease != 0 ? election->lease : (int64_t)call->lease.id;
     snprintf(suffix, sizeof(suffix), "/%s%" PRIx64, election->lease < 0 ? "-" : "",
              election->lease < 0 ? -(uint64_t)election->lease : (uint64_t)election->lease);
-    if (!name_join(call, suffix, &election->key) || election->key.n > TIERS_KEY_BYTES_MAX) {
-        return etcd_call_fail(call, ETCD_TOO_LARGE);
+    if (!name_join(call, suffix, &election->key) || election->key.n > TIERS_LONG_KEY_BYTES_MAX) {
+        return etcd_call_fail(call, ETCD_KEY_TOO_LONG);
     }
     return candidates_read(call);
 }
@@ -317,6 +330,7 @@ static enum kv_step election_begin(struct kv_call *call)
 void etcd_call_election(struct kv_call *call, enum election_verb verb, struct election *election)
 {
     election->verb = verb;
+    election->bounds_bytes = 0;
     call->context = election;
     call->resume = election_begin;
 }

@@ -26,7 +26,8 @@ struct election {
     bool entered; /* The candidate's key was put or found */
     struct kv_span candidates, watched;
     struct kv_view view; /* Of `watched` */
-    char bounds[2 * TIERS_KEY_BYTES_MAX];
+    char *bounds;        /* Of `watched`, in the call's arena */
+    size_t bounds_bytes;
     struct kv_compare compares[2];
     struct kv_op op;
 };

@@ -21,7 +21,7 @@ bool access_check_key(struct request *request, unsigned rights)
 }
 
 struct scope access_check_scope_prefix(const void *prefix, size_t n,
-                                       unsigned char ret_end[static TIERS_KEY_BYTES_MAX + 1])
+                                       unsigned char ret_end[static TIERS_LONG_KEY_BYTES_MAX + 1])
 {
     return subscriber_scope(&(struct range_keys){.from = prefix,
                                                  .from_len = n,

@@ -13,7 +13,7 @@ bool access_check_key(struct request *request, unsigned rights);
 
 /* The keys with that prefix. The scope points to the prefix and into `ret_end`. */
 struct scope access_check_scope_prefix(const void *prefix, size_t n,
-                                       unsigned char ret_end[static TIERS_KEY_BYTES_MAX + 1]);
+                                       unsigned char ret_end[static TIERS_LONG_KEY_BYTES_MAX + 1]);
 
 /* When the caller's login ends, in Unix time. 0: it came without one. */
 uint64_t access_check_login_end_ms(h2o_req_t *req, struct loop *loop);

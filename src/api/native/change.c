@@ -40,18 +40,19 @@ static bool query_read_change(h2o_req_t *req, struct loop *loop, struct change_q
         {"flags", PARAMETER_NUMBER, MEMBER(flags), 0, UINT64_MAX, NULL},
         {"from", PARAMETER_NUMBER, MEMBER(from), 1, UINT64_MAX - 1, "a revision"},
         {"dry_run", PARAMETER_FLAG, MEMBER(dry_run), 0, 0, NULL},
-        {"locked", PARAMETER_TEXT, MEMBER(locked), 1, TIERS_KEY_BYTES_MAX, NULL},
+        {"locked", PARAMETER_TEXT, MEMBER(locked), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {"token", PARAMETER_NUMBER, MEMBER(token), 1, UINT64_MAX, "the token of a lock"},
     };
     static const struct parameter_list parameters = {
         "ttl, lease, flags, from, locked, token and dry_run", list, sizeof(list) / sizeof(list[0])};
     char error_text[URI_ERROR_BYTES];
 
-    memset(ret_query, 0, offsetof(struct change_query, locked.bytes));
+    memset(ret_query, 0, sizeof(*ret_query));
     if (req->query_at != SIZE_MAX &&
-        !parameters_parse(&parameters, req->path.base + req->query_at + 1,
-                          req->path.len - req->query_at - 1, ret_query, sizeof(*ret_query), NULL,
-                          error_text)) {
+        !parameters_parse_texts(&parameters, req->path.base + req->query_at + 1,
+                                req->path.len - req->query_at - 1,
+                                h2o_mem_alloc_pool(&req->pool, req->path.len - req->query_at),
+                                ret_query, sizeof(*ret_query), NULL, error_text)) {
         respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NOT_APPLIED);
         return false;
     }
@@ -220,11 +221,10 @@ bool change_read(h2o_req_t *req, struct loop *loop, const char *key, size_t key_
     }
     const struct parameter_text *locked = &ret_change->query.locked;
     if (locked->n > 0) {
-        char *copy = h2o_mem_alloc_pool(&req->pool, locked->n);
-        memcpy(copy, locked->bytes, locked->n);
-        guard_add(ret_change,
-                  (struct kv_guard){
-                      {copy, locked->n}, KV_COMPARE_TOKEN, KV_EQUAL, ret_change->query.token});
+        guard_add(ret_change, (struct kv_guard){{locked->bytes, locked->n},
+                                                KV_COMPARE_TOKEN,
+                                                KV_EQUAL,
+                                                ret_change->query.token});
     }
     return true;
 }

@@ -390,11 +390,11 @@ bool key_decode(h2o_req_t *req, struct loop *loop, const char *path, size_t path
     char *key = h2o_mem_alloc_pool(&req->pool, path_len + 1);
     long key_len = uri_decode(path, path_len, key);
 
-    if (key_len < 1 || key_len > TIERS_KEY_BYTES_MAX) {
+    if (key_len < 1 || key_len > TIERS_LONG_KEY_BYTES_MAX) {
         respond_error(req, loop, 400, "invalid_key",
                       key_len < 0    ? "the key has a malformed percent escape"
                       : key_len == 0 ? "the key is empty"
-                                     : "the key is longer than 511 bytes",
+                                     : "the key is longer than 2048 bytes",
                       OUTCOME_NOT_APPLIED);
         return false;
     }

@@ -46,10 +46,10 @@ static bool query_read_by(const struct parameter_list *parameters, h2o_req_t *re
     size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
     char error_text[URI_ERROR_BYTES];
 
-    memset(query, 0, sizeof(*query));
-    query->values = true;
-    if (!parameters_parse(parameters, req->path.base + at, req->path.len - at, query,
-                          sizeof(*query), ret_given, error_text)) {
+    *query = (struct list_query){.delimiter.bytes = "", .values = true};
+    if (!parameters_parse_texts(parameters, req->path.base + at, req->path.len - at,
+                                h2o_mem_alloc_pool(&req->pool, req->path.len - at + 1), query,
+                                sizeof(*query), ret_given, error_text)) {
         respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NOT_APPLIED);
         return false;
     }
@@ -65,8 +65,8 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
          .kind = PARAMETER_DURATION,
          .at = MEMBER(usual.stale_ms_max),
          .max = UINT64_MAX},
-        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_KEY_BYTES_MAX, NULL},
-        {"next", PARAMETER_TEXT, MEMBER(next), 1, PARAMETER_TEXT_BYTES, NULL},
+        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
+        {"next", PARAMETER_TEXT, MEMBER(next), 1, LIST_CURSOR_TEXT_BYTES, NULL},
         {"limit", PARAMETER_NUMBER, MEMBER(limit), 1, LIMIT_MAX, "a number from 1 to 10000"},
         {.name = "values", .kind = PARAMETER_FLAG, .at = MEMBER(values)},
         {"delimiter", PARAMETER_TEXT, MEMBER(delimiter), 1, LIST_DELIMITER_BYTES_MAX, NULL},
@@ -96,7 +96,7 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
 static bool delete_query_parse(h2o_req_t *req, struct loop *loop, struct list_query *query)
 {
     static const struct parameter list[] = {
-        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_KEY_BYTES_MAX, NULL},
+        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {.name = "all", .kind = PARAMETER_FLAG, .at = MEMBER(all)},
     };
     static const struct parameter_list parameters = {"prefix and all", list, 2};
@@ -124,11 +124,12 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
                                        .limit = LIMIT_DEFAULT,
                                        .values = true,
                                        .prefix_len = query->prefix.n,
+                                       .from = query->prefix.bytes,
                                        .from_len = query->prefix.n,
                                        .delimiter_len = query->delimiter.n};
-        memcpy(cursor->from, query->prefix.bytes, query->prefix.n);
         memcpy(cursor->delimiter, query->delimiter.bytes, query->delimiter.n);
-    } else if (!list_cursor_read(&query->next, cursor)) {
+    } else if (!list_cursor_read(&query->next, h2o_mem_alloc_pool(&req->pool, query->next.n),
+                                 cursor)) {
         respond_error(req, loop, 400, "invalid_query",
                       "next must be the one of the answer before, unchanged", OUTCOME_NONE);
         return false;
@@ -197,7 +198,7 @@ static void list_answer(struct runner *runner)
         cursor->revision = page->revision;
         cursor->is_folder = page->is_folder && !call->peeks;
         cursor->from_len = page->next.n;
-        memcpy(cursor->from, page->next.at, page->next.n);
+        cursor->from = page->next.at;
         end = stpcpy(end, ",\"next\":\"");
         end = stpcpy(end + list_cursor_write(cursor, end), "\"");
     }
@@ -218,7 +219,7 @@ static void list_get(h2o_req_t *req, struct loop *loop)
         return;
     }
     const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
-    const char *from = (const char *)cursor->from;
+    const char *from = cursor->from;
     kv_range(&list->runner.call,
              &(struct kv_range){.key = {from, cursor->prefix_len},
                                 .is_prefix = true,
@@ -258,7 +259,7 @@ static void list_delete(h2o_req_t *req, struct loop *loop)
 {
     struct list_query query;
     struct kv_write write = {0};
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
     struct request *request;
 
     if (!delete_query_parse(req, loop, &query) ||

@@ -24,7 +24,7 @@ struct __attribute__((packed)) head {
 
 size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CURSOR_TEXT_BYTES])
 {
-    unsigned char bytes[sizeof(struct head) + TIERS_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
+    unsigned char bytes[sizeof(struct head) + TIERS_LONG_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
     const struct head head = {.version = CURSOR_VERSION,
                               .values = cursor->values && cursor->is_folder ? 2 : cursor->values,
                               .revision = htole64(cursor->revision),
@@ -59,24 +59,24 @@ static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor
                                    .from_len = le16toh(head.from_len),
                                    .delimiter_len = head.delimiter_len};
     if (head.version != CURSOR_VERSION || cursor->limit == 0 || cursor->limit > LIMIT_MAX ||
-        cursor->from_len > TIERS_KEY_BYTES_MAX || cursor->prefix_len > cursor->from_len ||
+        cursor->from_len > TIERS_LONG_KEY_BYTES_MAX || cursor->prefix_len > cursor->from_len ||
         cursor->delimiter_len > LIST_DELIMITER_BYTES_MAX ||
         n != sizeof(head) + cursor->from_len + cursor->delimiter_len) {
         return false;
     }
-    memcpy(cursor->from, bytes + sizeof(head), cursor->from_len);
+    cursor->from = (const char *)bytes + sizeof(head);
     memcpy(cursor->delimiter, bytes + sizeof(head) + cursor->from_len, cursor->delimiter_len);
     return true;
 }
 
-bool list_cursor_read(const struct parameter_text *text, struct list_cursor *ret_cursor)
+bool list_cursor_read(const struct parameter_text *text, unsigned char *room,
+                      struct list_cursor *ret_cursor)
 {
-    unsigned char bytes[sizeof(struct head) + TIERS_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
     struct list_cursor cursor;
     size_t n;
 
-    const bool good = base64_decode_strict(text->bytes, text->n, bytes, sizeof(bytes), &n) &&
-                      cursor_read(bytes, n, &cursor);
+    const bool good = base64_decode_strict(text->bytes, text->n, room, text->n, &n) &&
+                      cursor_read(room, n, &cursor);
     if (good) {
         *ret_cursor = cursor;
     }

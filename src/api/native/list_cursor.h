@@ -15,16 +15,17 @@ struct list_cursor {
     bool is_folder;    /* See kv_list.is_folder. Only with values */
     size_t prefix_len; /* All keys begin with these bytes of `from` */
     size_t from_len;
-    size_t delimiter_len;                    /* 0: none */
-    unsigned char from[TIERS_KEY_BYTES_MAX]; /* The first key of the page, if it exists */
+    size_t delimiter_len; /* 0: none */
+    const char *from;     /* The first key of the page, if it exists. Borrowed */
     char delimiter[LIST_DELIMITER_BYTES_MAX];
 };
 
-#define LIST_CURSOR_TEXT_BYTES 800
+#define LIST_CURSOR_TEXT_BYTES 2900
 
 /* Returns the length. The text needs no escapes in a query or in JSON. */
 size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CURSOR_TEXT_BYTES]);
-/* False: no node has written this text. */
-bool list_cursor_read(const struct parameter_text *text, struct list_cursor *ret_cursor);
+/* `room` has text->n bytes, and keeps the key. False: no node has written this text. */
+bool list_cursor_read(const struct parameter_text *text, unsigned char *room,
+                      struct list_cursor *ret_cursor);
 
 #endif

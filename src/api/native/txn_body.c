@@ -114,8 +114,8 @@ static bool ttl_find(const struct place *place, const struct body_object *object
 
 static bool key_valid(const struct place *place, struct kv_bytes key)
 {
-    return (key.n >= 1 && key.n <= TIERS_KEY_BYTES_MAX) ||
-           refuse(place, "a key has 1 to 511 bytes");
+    return (key.n >= 1 && key.n <= TIERS_LONG_KEY_BYTES_MAX) ||
+           refuse(place, "a key has 1 to 2048 bytes");
 }
 
 /* Whether the object has no other members than these, which end with NULL. */

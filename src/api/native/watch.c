@@ -47,8 +47,9 @@ struct watch_query {
 enum { GIVEN_KEY = 1, GIVEN_PREFIX = 2, GIVEN_AFTER = 4, GIVEN_WAIT = 8 };
 
 static const struct parameter watch_parameters[] = {
-    {"key", PARAMETER_TEXT, offsetof(struct watch_query, key), 1, TIERS_KEY_BYTES_MAX, NULL},
-    {"prefix", PARAMETER_TEXT, offsetof(struct watch_query, prefix), 0, TIERS_KEY_BYTES_MAX, NULL},
+    {"key", PARAMETER_TEXT, offsetof(struct watch_query, key), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
+    {"prefix", PARAMETER_TEXT, offsetof(struct watch_query, prefix), 0, TIERS_LONG_KEY_BYTES_MAX,
+     NULL},
     {"after", PARAMETER_NUMBER, offsetof(struct watch_query, after), 0, UINT64_MAX - 1,
      "a revision"},
     {"wait", PARAMETER_DURATION, offsetof(struct watch_query, wait_ms), 0, WAIT_MS_MAX,
@@ -93,9 +94,10 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct watch_query *q
 
     *ret_given = 0;
     if (req->query_at != SIZE_MAX &&
-        !parameters_parse(&parameters, req->path.base + req->query_at + 1,
-                          req->path.len - req->query_at - 1, query, sizeof(*query), ret_given,
-                          error_text)) {
+        !parameters_parse_texts(&parameters, req->path.base + req->query_at + 1,
+                                req->path.len - req->query_at - 1,
+                                h2o_mem_alloc_pool(&req->pool, req->path.len - req->query_at),
+                                query, sizeof(*query), ret_given, error_text)) {
         query_refuse(req, loop, error_text);
         return false;
     }
@@ -280,7 +282,7 @@ static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_key
 void watch_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct watch_query query = {.wait_ms = WAIT_MS};
-    unsigned char end[TIERS_KEY_BYTES_MAX + 1];
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
     const struct parameter_text *text;
     struct range_keys keys = {.to = end};
     uint64_t given, after;
@@ -292,8 +294,9 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
     text = given & GIVEN_KEY ? &query.key : &query.prefix;
     keys.from = (const unsigned char *)text->bytes;
     keys.from_len = text->n;
-    keys.to_len = given & GIVEN_KEY ? range_key_end(text->bytes, text->n, TIERS_KEY_BYTES_MAX, end)
-                                    : range_prefix_end(text->bytes, text->n, end);
+    keys.to_len = given & GIVEN_KEY
+                      ? range_key_end(text->bytes, text->n, TIERS_LONG_KEY_BYTES_MAX, end)
+                      : range_prefix_end(text->bytes, text->n, end);
     after = given & GIVEN_AFTER ? query.after : UINT64_MAX;
     query.initial = query.initial && !(given & GIVEN_AFTER);
     if (!caller_may(req, loop, RIGHT_WATCH, subscriber_scope(&keys)) ||

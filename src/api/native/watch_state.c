@@ -26,8 +26,8 @@ struct watch_state {
     watch_state_done done;
     void *owner;
     bool more, is_folder;
-    size_t from_len; /* Where the next page begins */
-    char from[TIERS_KEY_BYTES_MAX];
+    size_t from_len;       /* Where the next page begins */
+    const char *from;      /* In `bytes`, or in the last part */
     unsigned char bytes[]; /* Of the keys */
 };
 
@@ -56,7 +56,7 @@ static void state_disposed(void *pointer)
 /* Notes the page, and where the next one begins. */
 static bool part_add(struct watch_state *state, const struct kv_page *page)
 {
-    struct part *part = malloc(sizeof(*part) + state->from_len);
+    struct part *part = malloc(sizeof(*part) + state->from_len + page->next.n);
 
     if (part == NULL) {
         return false;
@@ -67,8 +67,8 @@ static bool part_add(struct watch_state *state, const struct kv_page *page)
     state->parts = part;
     state->more = page->more;
     state->is_folder = page->is_folder;
+    state->from = memcpy(part->from + part->from_len, page->next.at, page->next.n);
     state->from_len = page->next.n;
-    memcpy(state->from, page->next.at, page->next.n);
     return true;
 }
 
@@ -131,8 +131,7 @@ struct watch_state *watch_state_new(h2o_req_t *req, struct loop *loop,
                                   .done = done,
                                   .owner = owner,
                                   .from_len = keys->from_len};
-    memcpy(state->bytes, keys->from, keys->from_len);
-    memcpy(state->from, keys->from, keys->from_len);
+    state->from = memcpy(state->bytes, keys->from, keys->from_len);
     memcpy(to, keys->to, keys->to_len);
     return state;
 }

@@ -59,7 +59,7 @@ const char *malformed_answer(const char *head, size_t n, size_t bytes_max, size_
     line_end = memchr(head, '\n', (size_t)(end - head));
     if (n >= bytes_max && line_end == NULL) {
         return ANSWER("414 URI Too Long", "path_too_long",
-                      "the path is too long: a key has at most 511 bytes");
+                      "the path is too long: a key has at most 2048 bytes");
     }
     if (n >= bytes_max) {
         return HEADER_TOO_LARGE("the header fields of the request are too large");

@@ -223,13 +223,17 @@ static void leases_note(struct replica *replica)
 struct expired {
     size_t n, used;
     struct command_op ops[COMMAND_OPS_MAX];
-    unsigned char keys[COMMAND_OPS_MAX * TIERS_KEY_BYTES_MAX];
+    unsigned char
+        keys[COMMAND_OPS_MAX * TIERS_KEY_BYTES_MAX]; /* If full, the others wait for a turn */
 };
 
 static int expired_add(void *context, const void *key, size_t key_len, uint64_t mod_revision,
                        uint64_t expires_ms)
 {
     struct expired *expired = context;
+    if (key_len > sizeof(expired->keys) - expired->used) {
+        return 1;
+    }
     unsigned char *copy = expired->keys + expired->used;
     memcpy(copy, key, key_len);
     expired->used += key_len;
@@ -257,7 +261,7 @@ static void keys_expire(struct replica *replica)
     }
     expired->n = expired->used = 0;
     int error = state_expiring(replica->state, now_ms, COMMAND_OPS_MAX, expired_add, expired);
-    if (error == 0 && expired->n > 0) {
+    if (error >= 0 && expired->n > 0) {
         command_propose(replica, COMMAND_EXPIRE, expired->ops, expired->n);
         leases->expiring =
             raft_last_index(&replica->driver.raft) + (replica->propose.pending != NULL);

@@ -17,7 +17,7 @@
 struct orphan {
     struct tiers_read read; /* First */
     unsigned char row[STORE_ROW_KEY_BYTES];
-    unsigned char key[TIERS_KEY_BYTES_MAX];
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len;
 };
 
@@ -77,7 +77,7 @@ static int orphan_add(void *context, const struct tiers_row *row)
 {
     struct session_orphans *orphans = context;
     if (row->key_len != STORE_ROW_KEY_BYTES || row->value == NULL ||
-        row->value_len > TIERS_KEY_BYTES_MAX) {
+        row->value_len > TIERS_LONG_KEY_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
     if (orphans->work == NULL && (orphans->work = calloc(1, sizeof(*orphans->work))) == NULL) {

@@ -4,8 +4,12 @@
 #include "replica/replica_private.h"
 
 #include "command/signature.h"
+#include "grants/change.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+
+#define VERSION_OF_LONG_KEYS 2
 
 unsigned cluster_version_of_release(const char *release)
 {
@@ -91,8 +95,55 @@ void cluster_version_adapt(struct replica *replica, struct replica_operation *wr
     }
 }
 
+static bool grant_has_long_key(const struct command_op *op)
+{
+    struct grants_change *change = grants_change_decode(op->value, op->value_len);
+    bool has = false;
+    for (size_t i = 0; change != NULL && i < change->n_grants; i++) {
+        has = has || change->grants[i].from_len > TIERS_KEY_BYTES_MAX ||
+              change->grants[i].to_len > TIERS_KEY_BYTES_MAX + 1;
+    }
+    free(change);
+    return has;
+}
+
+static bool has_long_key(const struct replica_operation *write)
+{
+    struct command_view command;
+    if (write->command_bytes <= TIERS_KEY_BYTES_MAX ||
+        command_decode(write->command, write->command_bytes, &command) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        const bool is_range =
+            op.type == COMMAND_OP_DELETE_RANGE || op.type == COMMAND_OP_GUARD_RANGE;
+        if (op.key_len > TIERS_KEY_BYTES_MAX || (is_range && op.value_len > TIERS_KEY_BYTES_MAX) ||
+            (command.type == COMMAND_GRANT && op.type == COMMAND_OP_PUT &&
+             grant_has_long_key(&op))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A follower leaves the decision to its leader, unless that may be too old to read the command. At
+ * cluster version 0 it passes nothing on. */
+static int long_key_check(const struct replica *replica)
+{
+    if (!driver_is_leader(&replica->driver)) {
+        const bool may_be_old = version_of_all(replica) < VERSION_OF_LONG_KEYS;
+        return may_be_old && state_cluster_version(replica->state) > 0 ? REPLICA_KEY_TOO_EARLY : 0;
+    }
+    return change_term_established(replica) ? REPLICA_KEY_TOO_EARLY : REPLICA_NO_LEADER;
+}
+
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
 {
+    if (version_ahead(replica) < VERSION_OF_LONG_KEYS && has_long_key(write)) {
+        return long_key_check(replica);
+    }
     unsigned type = *(const unsigned char *)write->command;
     if (type <= COMMAND_CLUSTER_VERSION || version_ahead(replica) > 0 ||
         !driver_is_leader(&replica->driver)) {

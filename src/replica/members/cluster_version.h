@@ -24,7 +24,7 @@ const char *cluster_version_release_needed(const struct replica *replica);
 /* Leaves out what a write can do without, if a member would not understand it: its signature. */
 void cluster_version_adapt(struct replica *replica, struct replica_operation *write);
 /* Whether the leader may put this write into the log. 0; REPLICA_TOO_EARLY: a member would not understand
- * it, and would stop. */
+ * it, and would stop. REPLICA_KEY_TOO_EARLY: the same for the length of a key, also on a follower. */
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write);
 
 /* Only cluster_version.c writes it. */

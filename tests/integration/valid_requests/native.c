@@ -4,9 +4,9 @@
 
 /* clang-format off */
 const struct word native_words[] = {
-    {"key", "^($folder/(0|1|2|3|4|5|6|7)|a|b|a/x/(0|1)|$lock|#511|%FF%00|a%20b)"},
+    {"key", "^($folder/(0|1|2|3|4|5|6|7)|a|b|a/x/(0|1)|$lock|#511|#2048|%FF%00|a%20b)"},
     {"folder", "a|a|b|c"},
-    {"prefix", "^($folder/|$folder||a/x|lock|#511|%FF)"},
+    {"prefix", "^($folder/|$folder||a/x|lock|#511|#2048|%FF)"},
     {"lock", "lock/(0|1)"},
     {"value", "^(v(0|1|2)||#100|#3000|#3000|#20000|#70000|#300000)"},
     {"small", "^(v(0|1|2)||#100|#3000)"},

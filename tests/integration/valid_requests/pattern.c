@@ -12,7 +12,7 @@
 #define WORDS_MAX         128
 #define HEARD_MAX         4
 #define HEARD_BYTES_MAX   200
-#define KEY_BYTES_MAX     511
+#define KEY_BYTES_MAX     2048
 #define LEARNED_BYTES_MAX 2048 /* Of each part of a response */
 
 struct known {

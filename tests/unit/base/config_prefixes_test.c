@@ -65,7 +65,7 @@ static void a_bad_prefix_is_refused_with_its_cause(void **unused)
     assert_loads(&loaded);
     config_close(&loaded.config);
     key[CONFIG_PREFIX_BYTES_MAX] = 'k';
-    REFUSED(LOAD("--keep-warm", key), "number 1", "511 bytes");
+    REFUSED(LOAD("--keep-warm", key), "number 1", "2048 bytes");
 }
 
 int main(void)

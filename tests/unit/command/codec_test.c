@@ -190,10 +190,11 @@ static void damage_to_any_fixed_byte_is_found(void **unused)
 
 static void sizes_out_of_range_are_not_encoded(void **unused)
 {
-    char key[TIERS_KEY_BYTES_MAX + 1] = {0};
-    struct command_op op = {.type = COMMAND_OP_PUT, .key = key, .key_len = TIERS_KEY_BYTES_MAX};
+    char key[TIERS_LONG_KEY_BYTES_MAX + 1] = {0};
+    struct command_op op = {
+        .type = COMMAND_OP_PUT, .key = key, .key_len = TIERS_LONG_KEY_BYTES_MAX};
     assert_true(command_size(COMMAND_WRITE, &op, 1) > 0);
-    op.key_len = TIERS_KEY_BYTES_MAX + 1;
+    op.key_len = TIERS_LONG_KEY_BYTES_MAX + 1;
     assert_int_equal(command_size(COMMAND_WRITE, &op, 1), 0);
     op.key_len = 0;
     assert_int_equal(command_size(COMMAND_WRITE, &op, 1), 0);

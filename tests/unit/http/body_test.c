@@ -76,18 +76,18 @@ static void bodies_that_set_nothing_are_refused(void **state)
 
 static void sizes_are_limited(void **state)
 {
-    char text[2048] = "{\"";
+    char text[4096] = "{\"";
     struct body_puts puts;
     struct body_error error;
 
     expect_refused_text("{\"a\":\"123456789\"}", 413, "value_too_large", "9 bytes; at most 8");
-    memset(text + 2, 'k', TIERS_KEY_BYTES_MAX);
-    sprintf(text + 2 + TIERS_KEY_BYTES_MAX, "\":\"12345678\"}");
+    memset(text + 2, 'k', TIERS_LONG_KEY_BYTES_MAX);
+    sprintf(text + 2 + TIERS_LONG_KEY_BYTES_MAX, "\":\"12345678\"}");
     assert_true(body_puts_parse(text, strlen(text), 8, &puts, &error));
-    assert_int_equal(puts.puts[0].key_len, TIERS_KEY_BYTES_MAX);
+    assert_int_equal(puts.puts[0].key_len, TIERS_LONG_KEY_BYTES_MAX);
     body_puts_free(&puts);
-    sprintf(text + 2 + TIERS_KEY_BYTES_MAX, "k\":\"12345678\"}");
-    expect_refused_text(text, 400, "invalid_key", "512 bytes");
+    sprintf(text + 2 + TIERS_LONG_KEY_BYTES_MAX, "k\":\"12345678\"}");
+    expect_refused_text(text, 400, "invalid_key", "2049 bytes");
 }
 
 static void a_body_sets_only_so_many_keys(void **state)

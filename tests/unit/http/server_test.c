@@ -100,12 +100,12 @@ static void keys_may_be_any_bytes(void **state)
     http_free(&answer);
 }
 
-static void keys_have_1_to_511_bytes(void **state)
+static void keys_have_1_to_2048_bytes(void **state)
 {
     struct fixture *f = start(state);
-    char path[8 + 3 * 512 + 1] = "/key/", *end = path + 5;
+    char path[8 + 3 * 2049 + 1] = "/key/", *end = path + 5;
 
-    for (int i = 0; i < 511; i++) {
+    for (int i = 0; i < 2048; i++) {
         end += sprintf(end, "%%6B");
     }
     expect_status(f, "PUT", path, "long", 200);
@@ -459,7 +459,7 @@ int main(void)
         TEST(a_post_sets_all_its_keys_in_one_revision),
         TEST(a_post_of_another_type_is_refused),
         TEST(keys_may_be_any_bytes),
-        TEST(keys_have_1_to_511_bytes),
+        TEST(keys_have_1_to_2048_bytes),
         TEST(values_may_be_empty_and_are_limited),
         TEST(what_is_too_large_is_told_the_limit_and_its_setting),
         TEST(paths_and_methods_that_do_not_fit_say_what_does),

@@ -161,7 +161,7 @@ static void wrong_requests_are_refused_as_elsewhere(void **state)
         "limit=1x", "before=0",   "before=a",  "raw",
         "force=1",  "levl=stale", "level=new", "before=18446744073709551616"};
     struct fixture *f = start_with(state, find_three);
-    char path[8 + 3 * 512 + 16] = "/history/", *end = path + 9;
+    char path[8 + 2049 + 16] = "/history/", *end = path + 9;
 
     for (size_t i = 0; i < sizeof(queries) / sizeof(queries[0]); i++) {
         snprintf(path, sizeof(path), "/history/a?%s", queries[i]);
@@ -173,10 +173,10 @@ static void wrong_requests_are_refused_as_elsewhere(void **state)
     expect_error(f, "GET", "/history", NULL, 404, "no_such_path", NULL);
     expect_error(f, "DELETE", "/history/a", NULL, 405, "method_not_allowed", NULL);
     expect_error(f, "PUT", "/history/a", "b", 405, "method_not_allowed", NULL);
-    memset(end, 'k', 512);
-    end[512] = '\0';
+    memset(end, 'k', 2049);
+    end[2049] = '\0';
     expect_error(f, "GET", path, NULL, 400, "invalid_key", NULL);
-    end[511] = '\0';
+    end[2048] = '\0';
     expect_status(f, "GET", path, NULL, 200);
 }
 
