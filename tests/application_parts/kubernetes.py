@@ -6,6 +6,7 @@ import os
 import re
 import ssl
 import threading
+import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -58,8 +59,10 @@ class ControlPlane:
         return http.client.HTTPSConnection(HOST, PORT, context=self.tls, timeout=timeout_s)
 
     def ask(self, method: str, path: str, body: Any = None) -> Any:
-        if not hasattr(self.own, "connection"):
+        # Each thread has a connection. The API server closes one that is idle for 90 s.
+        if time.monotonic() > getattr(self.own, "until", 0):
             self.own.connection = self.connect(90)
+        self.own.until = time.monotonic() + 30
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         return exchange(self.own.connection, method, path, body,
                         {"Authorization": f"Bearer {self.token}", "Content-Type": kind})
