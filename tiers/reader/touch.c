@@ -35,7 +35,7 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
                               size_t key_len, struct tiers_read *read,
                               const struct tiers_record **ret_record)
 {
-    if (!engine_key_valid(space, key, key_len)) {
+    if (!engine_key_valid(reader->tiers, space, key, key_len)) {
         return TIERS_INVALID;
     }
     struct query query = {.space = space,
