@@ -217,16 +217,19 @@ static void writes_take(struct checker *checker)
 /* True: a write is under way. A check that begins as critical and stays so gets one output, which says why. */
 static bool result_write(struct checker *checker, struct task *task, CURLcode code)
 {
-    char output[CHECK_OUTPUT_BYTES_MAX + 1];
+    char cause[CHECK_OUTPUT_BYTES_MAX + 1], output[sizeof(cause)];
     const struct naming_item *check = task->check;
-    const enum naming_status result = probe_result(task->probe, code, output);
+    const enum naming_status result = probe_result(task->probe, code, cause);
     const enum naming_status status =
         check_streak_add(&task->streak, &task->definition, check->status, result);
     const bool explains = result != NAMING_PASSING && result == status && *check->output == '\0' &&
                           !task->has_written;
     metrics_add(METRIC_CHECKS_PASSING + result, 1);
-    return (status != check->status || explains) &&
-           write_submit(checker, report_result(check, status, output), task);
+    if (status == check->status && !explains) {
+        return false;
+    }
+    probe_output(task->probe, cause, output);
+    return write_submit(checker, report_result(check, status, output), task);
 }
 
 static void members_turn(struct checker *checker)

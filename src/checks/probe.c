@@ -126,14 +126,15 @@ static bool http_prepare(struct probe *probe)
 }
 
 /* The message is a HealthCheckRequest, whose only field is the service. */
-static bool grpc_prepare(struct probe *probe, CURLU *url)
+static bool grpc_prepare(struct probe *probe)
 {
     const size_t n = strnlen(probe->definition->body, PROBE_SERVICE_BYTES_MAX),
                  size = 2 + (n > 127) + n;
     unsigned char frame[8 + PROBE_SERVICE_BYTES_MAX] = {
         [3] = size >> 8, [4] = size & 0xff, [5] = 0x0a, [6] = n, [7] = 1};
     memcpy(frame + 5 + size - n, probe->definition->body, n);
-    return curl_url_set(url, CURLUPART_PATH, "/grpc.health.v1.Health/Check", 0) == CURLUE_OK &&
+    return curl_url_set(probe->url, CURLUPART_PATH, "/grpc.health.v1.Health/Check", 0) ==
+               CURLUE_OK &&
            line_add(&probe->headers, "Content-Type: application/grpc") &&
            line_add(&probe->headers, "TE: trailers") &&
            SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE) &&
@@ -142,7 +143,7 @@ static bool grpc_prepare(struct probe *probe, CURLU *url)
 
 /* libcurl takes the name for TLS from the URL. So the URL gets that name, and the connection and the Host header
  * keep the target. Of two Host headers libcurl sends the first, which is the user's. */
-static bool server_name_prepare(struct probe *probe, CURLU *url)
+static bool server_name_prepare(struct probe *probe)
 {
     const char *name = probe->definition->server_name;
     char *host = probe_url_part(probe->definition->url, CURLUPART_HOST);
@@ -150,7 +151,7 @@ static bool server_name_prepare(struct probe *probe, CURLU *url)
     const bool done = host != NULL && line_add(&probe->connect_to, "%s::%s:", name, host) &&
                       line_add(&probe->headers, "Host: %s%s%s", host, port != NULL ? ":" : "",
                                port != NULL ? port : "") &&
-                      curl_url_set(url, CURLUPART_HOST, name, 0) == CURLUE_OK &&
+                      curl_url_set(probe->url, CURLUPART_HOST, name, 0) == CURLUE_OK &&
                       SET(CONNECT_TO, probe->connect_to);
     curl_free(host);
     curl_free(port);
@@ -186,26 +187,21 @@ static bool transfer_prepare(struct probe *probe)
 
 bool probe_open(struct probe *probe)
 {
-    CURLU *url = curl_url();
-    char *text = NULL;
     probe->transfer = curl_easy_init();
-    const bool done =
-        probe->transfer != NULL && transfer_prepare(probe) && tls_prepare(probe) &&
-        curl_url_set(url, CURLUPART_URL, probe->definition->url, 0) == CURLUE_OK &&
-        (probe->kind == PROBE_HTTP   ? http_prepare(probe)
-         : probe->kind == PROBE_GRPC ? grpc_prepare(probe, url)
-                                     : SET(CONNECT_ONLY, 1L)) &&
-        (*probe->definition->server_name == '\0' || server_name_prepare(probe, url)) &&
-        curl_url_get(url, CURLUPART_URL, &text, 0) == CURLUE_OK && SET(URL, text) &&
-        SET(HTTPHEADER, probe->headers);
-    curl_free(text);
-    curl_url_cleanup(url);
-    return done;
+    probe->url = curl_url();
+    return probe->transfer != NULL && transfer_prepare(probe) && tls_prepare(probe) &&
+           curl_url_set(probe->url, CURLUPART_URL, probe->definition->url, 0) == CURLUE_OK &&
+           (probe->kind == PROBE_HTTP   ? http_prepare(probe)
+            : probe->kind == PROBE_GRPC ? grpc_prepare(probe)
+                                        : SET(CONNECT_ONLY, 1L)) &&
+           (*probe->definition->server_name == '\0' || server_name_prepare(probe)) &&
+           SET(CURLU, probe->url) && SET(HTTPHEADER, probe->headers);
 }
 
 void probe_close(struct probe *probe)
 {
     curl_easy_cleanup(probe->transfer);
+    curl_url_cleanup(probe->url);
     curl_slist_free_all(probe->headers);
     curl_slist_free_all(probe->connect_to);
 }
@@ -269,27 +265,34 @@ static enum naming_status grpc_judge(const struct probe *probe, long status, cha
 }
 
 enum naming_status probe_result(struct probe *probe, CURLcode code,
-                                char ret_output[static CHECK_OUTPUT_BYTES_MAX + 1])
+                                char ret_cause[static CHECK_OUTPUT_BYTES_MAX + 1])
 {
     enum naming_status result = NAMING_CRITICAL;
     long status = 0;
-    *ret_output = '\0';
-    target_tell(probe, ret_output);
+    *ret_cause = '\0';
     curl_easy_getinfo(probe->transfer, CURLINFO_RESPONSE_CODE, &status);
     if (code == CURLE_COULDNT_CONNECT && !probe->is_allowed && *probe->refused != '\0') {
         metrics_add(METRIC_CHECKS_REFUSED, 1);
-        output_add(ret_output, CHECK_RULE_REFUSAL, probe->refused);
+        output_add(ret_cause, CHECK_RULE_REFUSAL, probe->refused);
     } else if (code != CURLE_OK && !probe->is_cut) {
-        output_add(ret_output, "%s",
+        output_add(ret_cause, "%s",
                    *probe->error != '\0' ? probe->error : curl_easy_strerror(code));
     } else if (probe->kind == PROBE_HTTP) {
-        result = http_judge(probe, status, ret_output);
+        result = http_judge(probe, status, ret_cause);
     } else if (probe->kind == PROBE_GRPC) {
-        result = grpc_judge(probe, status, ret_output);
+        result = grpc_judge(probe, status, ret_cause);
     } else {
-        output_add(ret_output, "Success");
+        output_add(ret_cause, "Success");
         result = NAMING_PASSING;
     }
-    utf8_repair(ret_output, strlen(ret_output));
     return result;
+}
+
+void probe_output(const struct probe *probe, const char *cause,
+                  char ret_output[static CHECK_OUTPUT_BYTES_MAX + 1])
+{
+    *ret_output = '\0';
+    target_tell(probe, ret_output);
+    output_add(ret_output, "%s", cause);
+    utf8_repair(ret_output, strlen(ret_output));
 }

@@ -27,6 +27,7 @@ struct probe {
     struct check_rule rule;
 
     CURL *transfer;
+    CURLU *url;
     bool is_resolving; /* Ending the transfer now would leave the resolver's thread behind */
     bool is_void;      /* This node had no socket: the result says nothing about the target */
     bool is_cut;       /* The body was longer than the output */
@@ -40,10 +41,12 @@ struct probe {
 
 /* Makes the transfer. False: out of memory. probe_close() follows in either case. */
 bool probe_open(struct probe *probe);
-/* The result of a transfer that has ended with this code. The output is UTF-8, without the secrets of the
- * definition. */
+/* The result of a transfer that has ended with this code, and its cause. */
 enum naming_status probe_result(struct probe *probe, CURLcode code,
-                                char ret_output[static CHECK_OUTPUT_BYTES_MAX + 1]);
+                                char ret_cause[static CHECK_OUTPUT_BYTES_MAX + 1]);
+/* The target and the cause, in UTF-8, without the secrets of the definition. */
+void probe_output(const struct probe *probe, const char *cause,
+                  char ret_output[static CHECK_OUTPUT_BYTES_MAX + 1]);
 void probe_close(struct probe *probe);
 
 /* A part of an http or https URL, for curl_free(). NULL: there is none, or it is no such URL. */
