@@ -193,6 +193,22 @@ static void a_follower_with_a_smaller_disk_is_back_once_keys_were_deleted(void *
     nodes_stop(3);
 }
 
+/* The follower that is left must not spend its reserve on puts: each delete needs its vote. */
+static void deletes_are_committed_by_a_full_follower_while_the_other_is_down(void **state)
+{
+    static const char *const flags[] = {"--disk-free-bytes-min=64MiB", "--election-timeout=1500ms",
+                                        "--heartbeat=50ms", NULL};
+    const size_t keys = 700;
+
+    nodes_start(3, 2, flags);
+    cluster_node_wait_ready(cluster, 2);
+    cluster_node_stop(cluster, 1);
+    assert_int_equal(put_all(keys), WRITERS);
+    delete_all(keys);
+    cluster_node_run(cluster, 1);
+    nodes_stop(3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -201,6 +217,8 @@ int main(void)
         cmocka_unit_test_teardown(deletes_make_room_in_a_cluster_that_has_filled_its_disks,
                                   teardown),
         cmocka_unit_test_teardown(a_follower_with_a_smaller_disk_is_back_once_keys_were_deleted,
+                                  teardown),
+        cmocka_unit_test_teardown(deletes_are_committed_by_a_full_follower_while_the_other_is_down,
                                   teardown),
     };
     apart = unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;

@@ -46,42 +46,49 @@
 
 /* ---- Other nodes ---- */
 
-/* Counts the voters that report a lack of space, and lists their names. */
-static unsigned others_short(const struct replica *replica, char *names, size_t size,
-                             unsigned *ret_voters)
+static bool peer_is_short(const struct driver *driver, raft_id id)
 {
-    *names = '\0';
-    *ret_voters = 0;
-    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
-    size_t used = 0;
-    unsigned n = 0;
-    for (unsigned i = 0; i < configuration->n; i++) {
-        const struct raft_server *server = &configuration->servers[i];
-        const struct command_member *row = state_member_find(replica->state, server->id);
-        if (server->role != RAFT_VOTER) {
-            continue;
-        }
-        ++*ret_voters;
-        if (server->id == replica->driver.raft.id ||
-            !driver_peer_answers(&replica->driver, server->id) ||
-            driver_peer_health(&replica->driver, server->id) != DRIVER_SHORT_OF_SPACE) {
-            continue;
-        }
-        if (used < size) {
-            used += (size_t)snprintf(names + used, size - used, "%s%s", n > 0 ? ", " : "",
-                                     row != NULL ? row->name : "?");
-        }
-        n++;
-    }
-    return n;
+    return id != driver->raft.id && driver_peer_answers(driver, id) &&
+           driver_peer_health(driver, id) == DRIVER_SHORT_OF_SPACE;
 }
 
-/* If not, `names` lists the voters without room. */
-static bool majority_has_room(const struct replica *replica, char *names, size_t size)
+/* Whether no other voter is short of space, or the rest are a majority that answers and has the log up to `index`.
+ * A voter that is short takes only a few more writes. If they were committed with its help, it would soon take none,
+ * and the deletes would wait behind them. */
+static bool majority_has_room(const struct driver *driver, raft_index index)
 {
-    unsigned voters;
-    unsigned full = others_short(replica, names, size, &voters);
-    return voters - full > voters / 2;
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned n_voters = 0, n_short = 0, n_ready = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const raft_id id = configuration->servers[i].id;
+        raft_index match = 0;
+        if (configuration->servers[i].role != RAFT_VOTER) {
+            continue;
+        }
+        n_voters++;
+        if (peer_is_short(driver, id)) {
+            n_short++;
+        } else if (driver_peer_answers(driver, id) || driver_newly_elected(driver)) {
+            (void)raft_match_index(&driver->raft, id, &match);
+            n_ready += id == driver->raft.id || match >= index;
+        }
+    }
+    return n_short == 0 || n_ready > n_voters / 2;
+}
+
+static void short_voters_name(const struct replica *replica, char *names, size_t size)
+{
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    size_t used = 0;
+    *names = '\0';
+    for (unsigned i = 0; i < configuration->n && used < size; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        const struct command_member *row = state_member_find(replica->state, server->id);
+        if (server->role == RAFT_VOTER && peer_is_short(&replica->driver, server->id)) {
+            used += (size_t)snprintf(names + used, size - used, "%s%s", used > 0 ? ", " : "",
+                                     row != NULL ? row->name : "?");
+        }
+    }
 }
 
 /* ---- Room on the disks ---- */
@@ -154,9 +161,8 @@ static bool room_take(struct replica *replica, uint64_t bytes)
 
 bool health_reserve(struct replica *replica, size_t bytes, bool needed)
 {
-    char names[1];
     /* If followers cannot store this entry, they cannot get the deletes after it either. */
-    if (!needed && !majority_has_room(replica, names, sizeof(names))) {
+    if (!needed && !majority_has_room(&replica->driver, replica->driver.raft.commit_index)) {
         return false;
     }
     /* Twice: for the log and for the warm tier. */
@@ -332,7 +338,8 @@ static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_
         return;
     }
     char names[REPLICA_REFUSAL_BYTES / 2];
-    if (!majority_has_room(replica, names, sizeof(names))) {
+    if (!majority_has_room(&replica->driver, 0)) {
+        short_voters_name(replica, names, sizeof(names));
         snprintf(ret_text, REPLICA_REFUSAL_BYTES,
                  "no majority of the nodes has disk space for writes: delete keys, or free disk "
                  "space on %s",
