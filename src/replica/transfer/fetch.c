@@ -176,16 +176,6 @@ static bool manifest_receive(struct transfer_fetch *fetch, struct manifest *ret_
     return true;
 }
 
-/* Empties the place for the new state, so that it does not fill the disk until the next attempt. */
-static bool state_give_up(struct transfer_fetch *fetch)
-{
-    const struct replica_options *options = &fetch->replica->options;
-    struct replica_state_paths paths;
-    (void)options->state_begin(options->context, &paths, fetch->reason, sizeof(fetch->reason));
-    return fetch_fail(fetch, "the disk of %s has no space for the new state beside the old one",
-                      options->directory);
-}
-
 static bool state_receive(struct transfer_fetch *fetch, const struct manifest *manifest,
                           const struct replica_state_paths *paths)
 {
@@ -194,7 +184,8 @@ static bool state_receive(struct transfer_fetch *fetch, const struct manifest *m
     int error = tiers_checkpoint_install(paths->warm, paths->cold, state_read, fetch, &position,
                                          reason, sizeof(reason));
     if (error == SOURCE_LARGE || error == TIERS_NO_SPACE) {
-        return state_give_up(fetch);
+        return fetch_fail(fetch, "the disk of %s has no space for the new state beside the old one",
+                          fetch->replica->options.directory);
     }
     if (error != 0) {
         return fetch_fail(fetch, "%s", error == SOURCE_BROKEN ? "the connection broke" : reason);
@@ -238,6 +229,9 @@ static bool fetch_all(struct transfer_fetch *fetch)
     }
     if (ok) {
         ok = options->state_commit(options->context, fetch->reason, sizeof(fetch->reason)) == 0;
+    } else {
+        char ignored[1]; /* Empties the place again: there may be no next attempt */
+        (void)options->state_begin(options->context, &paths, ignored, sizeof(ignored));
     }
     manifest_close(&manifest);
     free(bytes);
