@@ -317,6 +317,10 @@ static void a_check_calls_only_its_client_and_the_networks_of_the_setting(void *
     REFUSE("check-networks", EVERY ",'TCP':':%u'", port);
     ADD("own", "'TCP':'127.0.0.2:%u'", port);
     ADD("name", "'TCP':'web.localhost:%u'", port);
+    ADD("any", "'HTTP':'http://0.0.0.0:%u/echo?a=b'", port);
+    ADD("any6", "'TCP':'[::]:%u'", port);
+    expect("any", "passing", "/echo?a=b HTTP/1.1\r\nHost: 127.0.0.2:");
+    expect("any6", "passing", "TCP connect 127.0.0.2:");
     expect("own", "passing", "Success");
     expect("name", "critical", "check-networks");
 }

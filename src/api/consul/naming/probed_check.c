@@ -157,6 +157,25 @@ static const char *machine_read(struct form *form, const struct replica *replica
     return "";
 }
 
+/* To Consul's agent 0.0.0.0 and :: mean the machine of its client. Nomad's own checks rely on that. */
+static const char *target_complete(struct form *form, const char *url, const char *machine)
+{
+    char *host = probe_url_part(url, CURLUPART_HOST), *text = NULL;
+    CURLU *parsed = curl_url();
+    if (host != NULL && (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "[::]") == 0) &&
+        curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+        curl_url_set(parsed, CURLUPART_HOST,
+                     form_print(form, strchr(machine, ':') != NULL ? "[%s]" : "%s", machine),
+                     0) == CURLUE_OK &&
+        curl_url_get(parsed, CURLUPART_URL, &text, 0) == CURLUE_OK) {
+        url = form_print(form, "%s", text);
+    }
+    curl_free(text);
+    curl_free(host);
+    curl_url_cleanup(parsed);
+    return url;
+}
+
 static void target_verify(struct form *form, const char *url, const struct check_rule *rule)
 {
     char *host = probe_url_part(url, CURLUPART_HOST);
@@ -202,6 +221,8 @@ bool probed_check_read(struct form *form, json_t *object, const struct http_serv
                                ? machine_read(form, options->replica, &definition)
                                : "";
     const char *networks = options->check_networks != NULL ? options->check_networks : "";
+    definition.url = target_complete(form, definition.url,
+                                     *excluded != '\0' ? definition.member_host : check->node);
     target_verify(form, definition.url, &(struct check_rule){networks, definition.from, excluded});
     char *text = check_definition_write(&definition);
     if (text == NULL) {
