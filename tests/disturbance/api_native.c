@@ -130,8 +130,7 @@ void api_native_versions(struct client *client, const char *key, bool is_stale)
 {
     struct subject subject = {.kinds = CHANGES_ALL};
     char path[PATH_BYTES];
-    const json_t *version;
-    uint64_t later = 0;
+    const json_t *version, *next = NULL;
     size_t i;
 
     client->api = &api_native;
@@ -143,6 +142,7 @@ void api_native_versions(struct client *client, const char *key, bool is_stale)
         return;
     }
     const json_t *versions = json_object_get(client_json(client), "versions");
+    const uint64_t oldest = number_of(client_json(client), "oldest");
     json_array_foreach(versions, i, version)
     {
         const char *value = text_of(version, "value");
@@ -150,8 +150,16 @@ void api_native_versions(struct client *client, const char *key, bool is_stale)
         chronicle_change(witness, key, revision,
                          json_is_true(json_object_get(version, "deleted")) ? NULL : value,
                          strlen(value));
-        chronicle_span(witness, &subject, revision, later, 1);
-        later = revision;
+        /* Before `oldest` a list may have gaps, unless the numbers of its versions deny that. */
+        const uint64_t later = number_of(next, "revision");
+        const bool adjoins = number_of(next, "created") == number_of(version, "created") &&
+                             number_of(next, "version") == number_of(version, "version") + 1;
+        if (adjoins || revision + 1 >= oldest) {
+            chronicle_span(witness, &subject, revision, later, 1);
+        } else if (later >= oldest) {
+            chronicle_span(witness, &subject, oldest - 1, later, 1);
+        }
+        next = version;
     }
     report_count(SECTION_JUDGED, "lists of versions", 1);
 }

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEY_PATH_BYTES (5 + 3 * 511 + 8)
+#define KEY_PATH_BYTES (5 + 3 * 2048 + 8)
 #define FORM           "Content-Type: application/x-www-form-urlencoded"
 
 static struct cluster *cluster;
@@ -185,7 +185,7 @@ static void key_path(const unsigned char *key, size_t length, const char *query,
 
 static void keys_may_have_any_bytes(void **state)
 {
-    unsigned char key[511];
+    unsigned char key[2048];
     char path[KEY_PATH_BYTES];
 
     for (unsigned byte = 0; byte < 256; byte++) {

@@ -80,6 +80,7 @@ const struct generator etcd_generators[] = {
     CALL(1, "maintenance/hashkv", "Maintenance/HashKV", "{~('1:revision':@)}"),
     CALL(1, "maintenance/transfer-leadership", "Maintenance/MoveLeader", "{'1:targetID':7}", WAITS),
     {1, "GET /(version|health)", .rpc = "/grpc.health.v1.Health/Check"},
+    {1, "GET /health", .flags = WAITS, .rpc = "/grpc.health.v1.Health/Watch"},
 
     CALL(1, "auth/(status|enable|disable|user/list|role/list|other)",
          "Auth/(AuthStatus|AuthEnable|AuthDisable|UserList|RoleList)", "{}"),
