@@ -150,9 +150,9 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
     if (error == 0 && archive_disk_is_short(archive)) {
         return space_make(past);
     }
-    /* Replaced versions go only with their changes. */
+    /* Replaced versions go only with their changes. The newest changes may be undone while those alone fit. */
     const bool is_crowded = archive->n_volumes == 0 && archive->writer.rows.n > 0 &&
-                            past_bytes(past) > options->bytes_max;
+                            shelf_bytes(&past->shelves[PAST_REPLACED]) > options->bytes_max;
     if (error == 0 && (is_crowded || archive_is_aged(archive, now_ms))) {
         error = archive_finish(archive);
     }

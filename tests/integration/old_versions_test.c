@@ -110,6 +110,26 @@ static void cold_values_that_are_deleted_can_be_read_also_after_a_crash(void **s
     cluster_stop(cluster);
 }
 
+/* The deleted values fit into the history, but not beside the versions of quiet keys. */
+static void a_delete_of_most_that_the_history_holds_can_be_undone(void **state)
+{
+    enum { KEYS = 215 };
+    struct cluster *cluster = cluster_start(1, flags);
+    for (size_t i = 0; i < KEYS; i++) {
+        put(cluster, "gone/", i, value_of(i, VALUE_BYTES));
+    }
+    history_flood(cluster, SIZE_MAX);
+    const uint64_t before = put(cluster, "mark/", 0, ""), oldest = oldest_of(cluster);
+    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
+    WAIT_UNTIL(oldest_of(cluster) > oldest);
+    cluster_node_stop(cluster, 0); /* A start removes all that is too much */
+    cluster_node_run(cluster, 0);
+    for (size_t i = 0; i < KEYS; i++) {
+        expect_at(cluster, "gone/", i, before, value_of(i, VALUE_BYTES));
+    }
+    cluster_stop(cluster);
+}
+
 /* Replaced versions lie in the archive, in a volume that goes just then, or in any tier. */
 static void each_write_leaves_the_version_before_it(void **state)
 {
@@ -171,6 +191,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(cold_values_that_are_deleted_can_be_read_also_after_a_crash,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_delete_of_most_that_the_history_holds_can_be_undone,
                                   cluster_teardown),
         cmocka_unit_test_teardown(each_write_leaves_the_version_before_it, cluster_teardown),
         cmocka_unit_test_teardown(quiet_keys_keep_their_last_versions_beside_busy_ones,
