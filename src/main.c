@@ -97,6 +97,15 @@ static void on_replica_failed(void *context, const char *reason)
     service_fail("raft", reason);
 }
 
+static void on_upgraded(void *context)
+{
+    struct node *node = context;
+    char error_text[ERROR_TEXT_BYTES] = "";
+    if (datadir_upgrade(&node->datadir, error_text, sizeof(error_text)) != 0) {
+        log_warning("data directory not marked as upgraded", LOG_TEXT("reason", error_text));
+    }
+}
+
 /* As /readyz says. */
 static bool is_ready(void *context)
 {
@@ -389,6 +398,7 @@ static int replica_open(struct node *node)
         .state_received = state_received,
         .on_changes = on_changes,
         .on_compacted = etcd_call_compacted,
+        .on_upgraded = on_upgraded,
         .on_failed = on_replica_failed,
         .context = node,
     };

@@ -28,8 +28,9 @@
 #include <unistd.h>
 
 #define CURRENT_MAGIC "tierkv-state "
-/* In version 2 the number stands there twice. */
-#define CURRENT_VERSION 2
+/* In version 2 the number stands there twice. In version 3 the version follows again: see datadir_upgrade. */
+#define CURRENT_VERSION          2
+#define CURRENT_VERSION_UPGRADED 3
 
 /* State while opening. `datadir` is complete at the end. */
 struct opening {
@@ -203,14 +204,16 @@ static int current_parse(struct opening *opening, const char *text)
         !number_read(&at, &version)) {
         return fail(opening, "%s is damaged", opening->current_path);
     }
-    if (version == 0 || version > CURRENT_VERSION) {
+    if (version == 0 || version > CURRENT_VERSION_UPGRADED) {
         return fail(opening, "%s has format version %" PRIu64 ", which this program does not know",
                     opening->current_path, version);
     }
     uint64_t state;
     uint64_t again;
+    opening->datadir.is_upgraded = version == CURRENT_VERSION_UPGRADED;
     if (!number_read(&at, &state) || state == 0 ||
-        (version > 1 && (!number_read(&at, &again) || again != state)) || *at != '\0') {
+        (version > 1 && (!number_read(&at, &again) || again != state)) ||
+        strcmp(at, opening->datadir.is_upgraded ? "3\n" : "") != 0) {
         return fail(opening, "%s is damaged", opening->current_path);
     }
     opening->datadir.state = state;
@@ -255,8 +258,10 @@ static int current_write(struct opening *opening)
         return -1;
     }
     char text[128];
-    int n = snprintf(text, sizeof(text), CURRENT_MAGIC "%u\n%" PRIu64 "\n%" PRIu64 "\n",
-                     CURRENT_VERSION, opening->datadir.state, opening->datadir.state);
+    const struct datadir *datadir = &opening->datadir;
+    int n = snprintf(text, sizeof(text), CURRENT_MAGIC "%u\n%" PRIu64 "\n%" PRIu64 "\n%s",
+                     datadir->is_upgraded ? CURRENT_VERSION_UPGRADED : CURRENT_VERSION,
+                     datadir->state, datadir->state, datadir->is_upgraded ? "3\n" : "");
     int result = -1;
     int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0 || bytes_write(fd, text, (size_t)n) != 0) {
@@ -461,11 +466,12 @@ int datadir_open(const char *directory, const char *cold_directory, struct datad
 static bool datadir_reopen(const struct datadir *datadir, struct opening *ret_opening,
                            char *error_text, size_t error_text_size)
 {
-    *ret_opening = (struct opening){.datadir = {.state = datadir->state + 1},
-                                    .cold_directory = datadir->cold_directory,
-                                    .state_directory = datadir->state_directory,
-                                    .error_text = error_text,
-                                    .error_text_size = error_text_size};
+    *ret_opening = (struct opening){
+        .datadir = {.state = datadir->state + 1, .is_upgraded = datadir->is_upgraded},
+        .cold_directory = datadir->cold_directory,
+        .state_directory = datadir->state_directory,
+        .error_text = error_text,
+        .error_text_size = error_text_size};
     ret_opening->current_path = path_make(ret_opening, "%s/CURRENT", datadir->state_directory);
     return ret_opening->current_path != NULL;
 }
@@ -510,6 +516,22 @@ int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t 
     if (!datadir_reopen(datadir, &opening, error_text, error_text_size)) {
         return -1;
     }
+    int result = current_write(&opening);
+    free(opening.current_path);
+    return result;
+}
+
+int datadir_upgrade(struct datadir *datadir, char *error_text, size_t error_text_size)
+{
+    struct opening opening;
+    if (datadir->is_upgraded) {
+        return 0;
+    }
+    if (!datadir_reopen(datadir, &opening, error_text, error_text_size)) {
+        return -1;
+    }
+    opening.datadir.state = datadir->state;
+    opening.datadir.is_upgraded = datadir->is_upgraded = true;
     int result = current_write(&opening);
     free(opening.current_path);
     return result;

@@ -9,7 +9,7 @@
  *   DIR/log/                Raft's log
  *   DIR/raft/               the log of release 0.1, until the replica has taken it over
  *   DIR/cold/               unless cold_dir is given
- *   DIR/state/CURRENT       names the live state N: "tierkv-state 2\nN\nN\n"
+ *   DIR/state/CURRENT       names the live state N: "tierkv-state 2\nN\nN\n" or "tierkv-state 3\nN\nN\n3\n"
  *   DIR/state/N/warm/       warm tier
  *   DIR/state/N/manifest    of a copied state (src/replica/transfer/manifest.h)
  *   COLD_DIR/N/             cold tier
@@ -21,6 +21,7 @@
 #ifndef TIERKV_NODE_DATADIR_H
 #define TIERKV_NODE_DATADIR_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -29,6 +30,7 @@ struct datadir {
     int lock_fd;
     int cold_lock_fd;
     uint64_t state;        /* Number of the live state */
+    bool is_upgraded;      /* See datadir_upgrade */
     char *log_path;        /* The replica makes it */
     char *former_log_path; /* May be missing */
     char *identity_path;
@@ -62,6 +64,9 @@ void datadir_next_free(struct datadir_next *next);
 /* Makes the next state the live one from the next datadir_open() on, by one atomic rename. The
  * state must be complete and durable. */
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size);
+/* Makes releases 0.1 and 0.2 refuse the directory for its format. They would call compressed values damaged.
+ * Not during or after datadir_next_commit(). Returns 0, or -1 with the reason. */
+int datadir_upgrade(struct datadir *datadir, char *error_text, size_t error_text_size);
 
 /* For a node that has never been in a cluster: removes its identity, its log and its history. Returns 0, or
  * -1 with the reason. */

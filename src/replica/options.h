@@ -95,6 +95,9 @@ struct replica_options {
     /* Clients' reads of what was before this revision are to be refused: see replica_compact_new. Called
      * at the start, then by the Raft loop. May be NULL. */
     void (*on_compacted)(void *context, uint64_t revision);
+    /* The Raft loop calls this once, when releases 0.1 and 0.2 can no longer use the data. Never during or
+     * after state_commit. May be NULL. */
+    void (*on_upgraded)(void *context);
     /* The Raft loop calls this once, when the node cannot go on. */
     void (*on_failed)(void *context, const char *reason);
     void *context;

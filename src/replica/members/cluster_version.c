@@ -56,15 +56,27 @@ static void version_propose(struct replica *replica, unsigned version)
     if (version <= version_ahead(replica)) {
         return;
     }
-    replica->cluster_version = (struct cluster_version){
-        .proposed_term = replica->driver.raft.current_term, .proposed = version};
+    replica->cluster_version.proposed_term = replica->driver.raft.current_term;
+    replica->cluster_version.proposed = version;
     size_t bytes = 0;
     void *command = command_cluster_version(version, change_wall_clock_ms(), &bytes);
     propose_internal(replica, command, bytes);
 }
 
+static void upgrade_tell(struct replica *replica)
+{
+    const struct replica_options *options = &replica->options;
+    if (!replica->cluster_version.is_told && options->on_upgraded != NULL &&
+        state_cluster_version(replica->state) >= cluster_version_of_release("0.3") &&
+        replica->fetching.fetch == NULL && !replica->fetching.done) {
+        replica->cluster_version.is_told = true;
+        options->on_upgraded(options->context);
+    }
+}
+
 void cluster_version_turn(struct replica *replica)
 {
+    upgrade_tell(replica);
     if (version_ahead(replica) < COMMAND_CLUSTER_VERSION_NOW && change_term_established(replica) &&
         !anybody_joins(replica)) {
         version_propose(replica, version_of_all(replica));

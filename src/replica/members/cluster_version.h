@@ -31,6 +31,7 @@ int cluster_version_check(const struct replica *replica, const struct replica_op
 struct cluster_version {
     uint64_t proposed_term;
     unsigned proposed; /* In that term */
+    bool is_told;      /* on_upgraded was called */
 };
 
 #endif

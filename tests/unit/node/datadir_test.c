@@ -176,15 +176,17 @@ static void an_unknown_version_or_damage_of_current_is_refused(void **unused)
 {
     struct datadir datadir = open_datadir("");
     datadir_close(&datadir);
-    write_current("tierkv-state 3\nsomething new\n", 29);
-    assert_refused("", "format version 3, which this program does not know");
+    write_current("tierkv-state 4\nsomething new\n", 29);
+    assert_refused("", "format version 4, which this program does not know");
     static const char *const damaged[] = {"",
                                           "tierkv-state 1\n",
                                           "tierkv-state 1\n0\n",
                                           "tierkv-state 1\n1\nmore",
                                           "another file\n1\n",
                                           "tierkv-state 2\n1\n",
-                                          "tierkv-state 2\n1\n3\n"};
+                                          "tierkv-state 2\n1\n3\n",
+                                          "tierkv-state 2\n1\n1\n3\n",
+                                          "tierkv-state 3\n1\n1\n"};
     for (size_t i = 0; i < sizeof(damaged) / sizeof(damaged[0]); i++) {
         write_current(damaged[i], strlen(damaged[i]));
         assert_refused("", "CURRENT is damaged");
@@ -198,6 +200,28 @@ static void the_first_version_of_current_is_still_read(void **unused)
     write_current("tierkv-state 1\n1\n", 17);
     datadir = open_datadir("");
     assert_int_equal(datadir.state, 1);
+    datadir_close(&datadir);
+}
+
+static void an_upgraded_directory_keeps_its_state_and_stays_upgraded(void **unused)
+{
+    char error_text[512];
+    struct datadir_next next;
+    struct datadir datadir = open_datadir("");
+    assert_false(datadir.is_upgraded);
+    assert_int_equal(datadir_upgrade(&datadir, error_text, sizeof(error_text)), 0);
+    datadir_close(&datadir);
+    datadir = open_datadir("");
+    assert_true(datadir.is_upgraded);
+    assert_int_equal(datadir.state, 1);
+    assert_int_equal(datadir_next(&datadir, &next, error_text, sizeof(error_text)), 0);
+    assert_int_equal(mkdir(next.cold_path, 0700), 0);
+    datadir_next_free(&next);
+    assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
+    datadir_close(&datadir);
+    datadir = open_datadir("");
+    assert_true(datadir.is_upgraded);
+    assert_int_equal(datadir.state, 2);
     datadir_close(&datadir);
 }
 
@@ -420,6 +444,7 @@ int main(void)
         TEST(a_start_that_was_interrupted_is_repeated),
         TEST(an_unknown_version_or_damage_of_current_is_refused),
         TEST(the_first_version_of_current_is_still_read),
+        TEST(an_upgraded_directory_keeps_its_state_and_stays_upgraded),
         TEST(no_flipped_bit_of_current_leads_to_another_state),
         TEST(a_first_start_may_be_cut_off_anywhere),
         TEST(an_exchange_of_states_may_be_cut_off_anywhere),
