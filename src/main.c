@@ -331,9 +331,10 @@ static int state_commit(void *context, char *error_text, size_t error_text_size)
 }
 
 static void on_changes(void *context, const struct tiers_record *const *records, size_t n,
-                       uint64_t revision)
+                       uint64_t revision, const struct tiers_record *const *formers,
+                       size_t n_formers)
 {
-    feed_put(((struct node *)context)->feed, records, n, revision);
+    feed_put(((struct node *)context)->feed, records, n, revision, formers, n_formers);
 }
 
 /* The main thread starts the node again. */

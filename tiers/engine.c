@@ -163,6 +163,16 @@ static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers
     }
 }
 
+static void former_tell(struct tiers *tiers, uint64_t hash, const struct tiers_record *by)
+{
+    const struct tiers_record *old = NULL;
+    if (hot_peek(tiers->hot, hash, TIERS_SPACE_USER, tiers_record_key(by), by->key_len, &old) !=
+        HOT_MISS) {
+        tiers->former(tiers->former_context, old);
+        tiers_record_release(old);
+    }
+}
+
 /* Makes `record` the current version of its key and releases it. NULL: there was no memory for
  * it. */
 static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record *record,
@@ -174,6 +184,9 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     if (old->exists && old->meta.mod_revision - 1 < tiers->replaced.revision_max &&
         record->space == TIERS_SPACE_USER) {
         replaced_tell(tiers, hash, record, old->meta.mod_revision);
+    }
+    if (tiers->former != NULL && old->exists && record->space == TIERS_SPACE_USER) {
+        former_tell(tiers, hash, record);
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
     uint64_t now_ms = dirty_active_opened_ms(tiers->dirty) == 0 ? engine_now_ms(tiers) : 0;
@@ -370,6 +383,14 @@ void tiers_apply_observe(struct tiers *tiers,
 {
     tiers->changed = changed;
     tiers->changed_context = context;
+}
+
+void tiers_apply_observe_former(struct tiers *tiers,
+                                void (*former)(void *context, const struct tiers_record *record),
+                                void *context)
+{
+    tiers->former = former;
+    tiers->former_context = context;
 }
 
 void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,

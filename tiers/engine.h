@@ -124,6 +124,9 @@ struct tiers {
     /* See tiers_apply_observe. NULL: nobody observes */
     void (*changed)(void *context, const struct tiers_record *record);
     void *changed_context;
+    void (*former)(void *context,
+                   const struct tiers_record *record); /* The same for former versions */
+    void *former_context;
     struct { /* See tiers_apply_observe_replaced */
         uint64_t revision_max;
         tiers_replaced call;

@@ -23,6 +23,12 @@ typedef void (*tiers_replaced)(void *context, const struct tiers_record *by, uin
 void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
                                   tiers_replaced replaced, void *context);
 
+/* An applier function. `former` is called inside each later change of a user key whose version is in memory,
+ * with that version, borrowed. NULL: never. */
+void tiers_apply_observe_former(struct tiers *tiers,
+                                void (*former)(void *context, const struct tiers_record *record),
+                                void *context);
+
 /* As tiers_reader_peek, but finds the version that would survive a crash now. */
 int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space space, const void *key,
                               size_t key_len, struct tiers_read *read,

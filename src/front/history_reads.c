@@ -1,8 +1,8 @@
 /* What the subscribers of a loop ask the history: changes that the hub no longer has, and the versions that
  * keys had before.
  *
- * The hub's latest changes lack those versions. So a page for a subscriber that wants them is read from the
- * history, once for all subscribers of the same keys at the same revision. Meanwhile nothing is kept for
+ * The hub has those versions only if they were in memory. Otherwise a page for a subscriber that wants them is read
+ * from the history, once for all subscribers of the same keys at the same revision. Meanwhile nothing is kept for
  * them.
  *
  * A question first waits for room in the memory budget, for the answer and its text. If the answer would be larger,

@@ -104,11 +104,15 @@ static void delivered(struct watcher *watcher, struct watch_page *page)
         subscriber->type->failed(subscriber, refusal, 0);
         return;
     }
-    if (subscriber->wants_previous && !is_told && !subscriber->plain && former_is_needed(page)) {
+    const struct watch_event *previous = is_told                      ? watching->previous
+                                         : subscriber->wants_previous ? page->previous
+                                                                      : NULL;
+    if (subscriber->wants_previous && !is_told && previous == NULL && !subscriber->plain &&
+        former_is_needed(page)) {
         former_ask(subscriber, page);
         return;
     }
-    subscriber_deliver(subscriber, page, is_told ? watching->previous : NULL);
+    subscriber_deliver(subscriber, page, previous);
 }
 
 static void failed(struct watcher *watcher, int reason, uint64_t oldest)

@@ -16,8 +16,11 @@
 /* ---- The feed and the replica ---- */
 
 /* The feed runs as long as any loop wants it. */
-static void server_watch(struct http_server *server, bool watch)
+static void server_watch(const struct loop *loop, bool watch)
 {
+    struct http_server *server = loop->server;
+
+    feed_pause(server->options.feed, (size_t)(loop - server->loops), !watch);
     pthread_mutex_lock(&server->watching_mutex);
     server->watching_loops += watch ? 1 : -1;
     if (watch && server->watching_loops == 1) {
@@ -71,7 +74,7 @@ void watching_subscribe(struct watching *watching)
 {
     if (!watching->subscribed) {
         watching->subscribed = true;
-        server_watch(watching->loop->server, true);
+        server_watch(watching->loop, true);
     }
 }
 
@@ -135,7 +138,7 @@ static void feed_end(struct watching *watching)
     hub_end(watching->hub);
     watching->subscribed = false;
     watching->begin_ms = 0;
-    server_watch(watching->loop->server, false);
+    server_watch(watching->loop, false);
 }
 
 void watching_turn(struct loop *loop)
@@ -197,6 +200,7 @@ int watching_open(struct loop *loop)
         return -1;
     }
     watching->loop = loop;
+    feed_pause(loop->server->options.feed, port, true);
     h2o_linklist_init_anchor(&watching->formers);
     h2o_linklist_init_anchor(&watching->catch_ups);
     watching->hub = hub_new(&options);

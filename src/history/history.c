@@ -61,8 +61,10 @@ struct history {
     /* Only for the thread */
     struct past past;
     struct log_reader *reader;
-    struct news news; /* The one being read */
-    bool lost;        /* Outcomes are missing: the history must begin anew */
+    struct tiers_reader *values; /* For replaced versions; NULL: none was read lately */
+    uint64_t progress_trimmed;   /* `progress` at the last trim */
+    struct news news;            /* The one being read */
+    bool lost;                   /* Outcomes are missing: the history must begin anew */
     uint64_t unsynced,
         unsynced_ms; /* First entry with an outcome that is not durable here; 0: none */
     int trouble;     /* The archive is closed; open_at_ms: until then */
@@ -73,8 +75,17 @@ struct history {
 
 /* ---- The archive ---- */
 
+static void values_close(struct history *history)
+{
+    if (history->values != NULL) {
+        tiers_reader_close(history->values);
+        history->values = NULL;
+    }
+}
+
 static void files_close(struct history *history)
 {
+    values_close(history);
     past_close(&history->past);
     log_reader_close(history->reader);
     history->reader = NULL;
@@ -155,6 +166,10 @@ static int trim(struct history *history)
         history->agreed = history->raised;
         history->raised = 0;
     }
+    if (history->progress_trimmed == history_progress(history)) {
+        values_close(history);
+    }
+    history->progress_trimmed = history_progress(history);
     history->trim_at_ms = clock_now_ms() + TRIM_MS;
     const int error = past_trim(&history->past, wall_clock_ms(), history->agreed, &wanted);
     horizon_raise(history, wanted != 0 ? wanted : archive_begin(&history->past.archive));
@@ -234,8 +249,8 @@ static int replaced_keep(struct history *history, size_t n_entries)
     pthread_mutex_lock(&history->mutex);
     replaced_move(&history->replaced, &list, history->past.archive.writer.place.index + n_entries);
     pthread_mutex_unlock(&history->mutex);
-    const int error = replaced_save(&list, history->options.tiers, &history->past, wall_clock_ms(),
-                                    &history->progress, &n_lost);
+    const int error = replaced_save(&list, history->options.tiers, &history->values, &history->past,
+                                    wall_clock_ms(), &history->progress, &n_lost);
     replaced_clear(&list);
     n_lost += atomic_exchange(&history->n_replaced_lost, 0);
     if (n_lost > 0 && clock_now_ms() >= history->warn_at_ms) {

@@ -177,14 +177,16 @@ static void reads_settle(struct saving *saving, size_t n_max)
     }
 }
 
-int replaced_save(const struct replaced_list *list, struct tiers *tiers, struct past *past,
-                  uint64_t now_ms, _Atomic uint64_t *n_read, uint64_t *n_lost)
+int replaced_save(const struct replaced_list *list, struct tiers *tiers,
+                  struct tiers_reader **reader, struct past *past, uint64_t now_ms,
+                  _Atomic uint64_t *n_read, uint64_t *n_lost)
 {
     const struct archive *archive = &past->archive;
     const struct shelf *shelf = &past->shelves[PAST_REPLACED];
     /* More would only push out the changes that they belong to. */
     const uint64_t bytes_max = shelf_bytes(shelf) + archive->options.bytes_max;
-    struct saving saving = {.past = past, .now_ms = now_ms, .n_read = n_read, .n_lost = n_lost};
+    struct saving saving = {
+        .past = past, .reader = *reader, .now_ms = now_ms, .n_read = n_read, .n_lost = n_lost};
     for (struct replaced *version = list->first; version != NULL && saving.error == 0;
          version = version->next) {
         if (version->index <= archive->writer.place.index ||
@@ -203,8 +205,6 @@ int replaced_save(const struct replaced_list *list, struct tiers *tiers, struct 
         }
     }
     reads_settle(&saving, 0);
-    if (saving.reader != NULL) {
-        tiers_reader_close(saving.reader);
-    }
+    *reader = saving.reader;
     return saving.error == 0 ? past_sync(past) : saving.error;
 }

@@ -24,8 +24,10 @@ void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_
 void replaced_clear(struct replaced_list *list);
 
 /* Keeps those that the archive lacks and whose entries it has yet to get, durably. Waits for the engine's disks.
- * Adds to *n_lost what could not be read. 0 or a negative errno number. */
-int replaced_save(const struct replaced_list *list, struct tiers *tiers, struct past *past,
-                  uint64_t now_ms, _Atomic uint64_t *n_read, uint64_t *n_lost);
+ * Opens *reader if it needs one and that is NULL; the caller closes it. Adds to *n_lost what could not be read.
+ * 0 or a negative errno number. */
+int replaced_save(const struct replaced_list *list, struct tiers *tiers,
+                  struct tiers_reader **reader, struct past *past, uint64_t now_ms,
+                  _Atomic uint64_t *n_read, uint64_t *n_lost);
 
 #endif

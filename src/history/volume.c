@@ -148,15 +148,25 @@ static bool entry_decode(const struct volume *volume, const unsigned char *bytes
 static int entry_read(struct entry_reader *reader, const struct volume *volume, uint64_t position,
                       struct log_entry *ret_outcome, struct log_entry *ret_entry)
 {
+    const uint64_t ahead = position - reader->memory_position;
+    size_t needed;
+    const bool is_there = reader->volume == volume->number && ahead < reader->memory_bytes &&
+                          entry_decode(volume, reader->memory + ahead, reader->memory_bytes - ahead,
+                                       ret_outcome, ret_entry, &needed);
+    reader->volume = 0;
+    if (is_there) {
+        return 0;
+    }
     for (size_t wanted = ENTRY_BYTES;;) {
         size_t n;
-        size_t needed;
         int error = position < volume->entries_end ? memory_reserve(reader, wanted) : -EBADMSG;
         error = error == 0 ? volume_read(volume, position, reader->memory, wanted, &n) : error;
         if (error != 0) {
             return error;
         }
         if (entry_decode(volume, reader->memory, n, ret_outcome, ret_entry, &needed)) {
+            reader->memory_position = position;
+            reader->memory_bytes = n;
             return 0;
         }
         if (needed <= wanted) {
@@ -173,7 +183,6 @@ static int entry_load(struct entry_reader *reader, const struct volume *volume, 
     }
     struct log_entry outcome;
     struct log_entry stored;
-    reader->volume = 0;
     int error = entry_read(reader, volume, position, &outcome, &stored);
     if (error != 0) {
         return error;

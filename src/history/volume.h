@@ -50,6 +50,8 @@ struct entry_reader {
     uint64_t volume, position; /* Of the entry in memory; volume 0: there is none */
     unsigned char *memory;     /* The owner frees it */
     size_t capacity;
+    uint64_t memory_position; /* With an entry in memory: what `memory` has of its volume */
+    size_t memory_bytes;
     struct command_entry_view entry;
     struct outcome_reader outcome; /* At its first change. Zeros: there is none */
     bool is_puts;                  /* The entry is of puts alone */

@@ -133,15 +133,16 @@ void replica_loop_hooks_set(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
     loop->observed = is_observed(replica);
-    const struct state_hooks hooks = {.outcomes = replica->history_feed.history != NULL,
-                                      .outcome_due = outcome_due,
-                                      .changes = loop->observed,
-                                      .lease = lease_changed,
-                                      .compacted = compacted,
-                                      .carried_out =
-                                          replica->options.audit != NULL ? carried_out : NULL,
-                                      .key_changed = loop->trace != NULL ? key_changed : NULL,
-                                      .context = replica};
+    const struct state_hooks hooks = {
+        .outcomes = replica->history_feed.history != NULL,
+        .outcome_due = outcome_due,
+        .changes = loop->observed,
+        .formers = loop->observed && replica->history_feed.history != NULL,
+        .lease = lease_changed,
+        .compacted = compacted,
+        .carried_out = replica->options.audit != NULL ? carried_out : NULL,
+        .key_changed = loop->trace != NULL ? key_changed : NULL,
+        .context = replica};
     state_hooks_set(replica->state, &hooks);
 }
 
@@ -179,7 +180,8 @@ static void changes_tell(struct replica *replica, const struct state_effects *ef
                                     effects->changes_lost    ? NULL
                                     : effects->n_changes > 0 ? effects->changes
                                                              : none,
-                                    effects->n_changes, effects->revision);
+                                    effects->n_changes, effects->revision, effects->formers,
+                                    effects->n_formers);
     }
 }
 

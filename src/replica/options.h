@@ -89,9 +89,11 @@ struct replica_options {
     /* The Raft loop calls this after each entry that has taken a revision, while somebody watches:
      * replica_watch. The new versions of user keys, if any, in the order of the changes; a tombstone is a
      * deleted key. All is borrowed for the call. `revision` is the store's after the entry. NULL records: some
-     * were lost for want of memory, and only the history has them. May be NULL if nobody watches. */
+     * were lost for want of memory, and only the history has them. `formers`: some of the versions that they have
+     * replaced. May be NULL if nobody watches. */
     void (*on_changes)(void *context, const struct tiers_record *const *records, size_t n,
-                       uint64_t revision);
+                       uint64_t revision, const struct tiers_record *const *formers,
+                       size_t n_formers);
     /* Clients' reads of what was before this revision are to be refused: see replica_compact_new. Called
      * at the start, then by the Raft loop. May be NULL. */
     void (*on_compacted)(void *context, uint64_t revision);

@@ -2,6 +2,7 @@
 #include "state/effects.h"
 
 #include "common/key.h"
+#include "tiers/replaced.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -9,6 +10,7 @@
 
 /* A larger buffer is not kept for the next entry: one large delete must not hold memory for ever. */
 #define OUTCOME_KEPT_BYTES_MAX (1u << 20)
+#define FORMERS_BYTES_MAX      (256u << 10)
 
 static void change_keep(struct effects *effects, const struct tiers_record *record)
 {
@@ -45,12 +47,26 @@ static void changed(void *context, const struct tiers_record *record)
     }
 }
 
+static void former_keep(void *context, const struct tiers_record *record)
+{
+    struct effects *effects = context;
+    if (effects->n_formers < EFFECTS_FORMERS_MAX &&
+        effects->formers_bytes + record->charge <= FORMERS_BYTES_MAX) {
+        tiers_record_retain(record);
+        effects->formers[effects->n_formers++] = record;
+        effects->formers_bytes += record->charge;
+    }
+}
+
 static void changes_release(struct effects *effects)
 {
     for (size_t i = 0; i < effects->n_changes; i++) {
         tiers_record_release(effects->changes[i]);
     }
-    effects->n_changes = 0;
+    for (size_t i = 0; i < effects->n_formers; i++) {
+        tiers_record_release(effects->formers[i]);
+    }
+    effects->n_changes = effects->n_formers = effects->formers_bytes = 0;
     effects->changes_lost = false;
 }
 
@@ -58,12 +74,16 @@ void effects_want(struct effects *effects, struct tiers *tiers, const struct sta
 {
     effects->tiers = tiers;
     effects->wanted = *wanted;
+    tiers_apply_observe_former(tiers, wanted->formers ? former_keep : NULL, effects);
 }
 
 void effects_free(struct effects *effects)
 {
     if (effects->observes) {
         tiers_apply_observe(effects->tiers, NULL, NULL);
+    }
+    if (effects->wanted.formers) {
+        tiers_apply_observe_former(effects->tiers, NULL, NULL);
     }
     changes_release(effects);
     free(effects->changes);
@@ -116,7 +136,9 @@ void effects_end(struct effects *effects, uint64_t revision, struct state_effect
     *ret_effects = (struct state_effects){.revision = revision,
                                           .changes = effects->changes,
                                           .n_changes = effects->n_changes,
-                                          .changes_lost = effects->changes_lost};
+                                          .changes_lost = effects->changes_lost,
+                                          .formers = effects->formers,
+                                          .n_formers = effects->n_formers};
     if (effects->wanted.outcomes) {
         ret_effects->outcome_needed = effects->needed;
         ret_effects->outcome =

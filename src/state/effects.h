@@ -6,6 +6,8 @@
 #include "command/outcome.h"
 #include "state/state.h"
 
+#define EFFECTS_FORMERS_MAX 256
+
 /* Begins as zeros. */
 struct effects {
     struct tiers *tiers;
@@ -19,6 +21,8 @@ struct effects {
     size_t n_changes, capacity;
     size_t n_before; /* Changes of earlier commands */
     bool changes_lost;
+    const struct tiers_record *formers[EFFECTS_FORMERS_MAX];
+    size_t n_formers, formers_bytes;
 };
 
 void effects_want(struct effects *effects, struct tiers *tiers, const struct state_hooks *wanted);

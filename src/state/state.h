@@ -77,7 +77,7 @@ struct state_hooks {
     /* With `outcomes`: this entry is about to be applied, and will have `outcome_needed` */
     void (*outcome_due)(void *context, uint64_t index);
     bool outcomes; /* See state_effects */
-    bool changes;
+    bool changes, formers;
 };
 void state_hooks_set(struct state *state, const struct state_hooks *hooks);
 
@@ -93,6 +93,9 @@ struct state_effects {
     const struct tiers_record *const *changes;
     size_t n_changes;
     bool changes_lost; /* There was no memory for all of them */
+    /* If wanted: some of the versions that they have replaced, as far as those were in memory */
+    const struct tiers_record *const *formers;
+    size_t n_formers;
 };
 
 /* Raft loop. Applies one committed entry as one group under `index`. `results` receives one result

@@ -4,6 +4,7 @@
 #include "base/inbox.h"
 #include "common/key.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,7 @@ struct port {
     struct inbox *inbox;
     _Atomic size_t n, bytes;
     _Atomic uint64_t lost;
+    _Atomic bool is_paused;
     struct inbox_item *next; /* Taken from the inbox. Only the loop uses it */
 };
 
@@ -89,20 +91,67 @@ static void replaced_drop(struct changes *changes)
     }
 }
 
+/* The place in `by_key` of the first record whose key is not below that one. */
+static size_t key_find(const struct changes *changes, const void *key, size_t key_len)
+{
+    size_t first = 0, end = changes->n;
+    while (first < end) {
+        const size_t middle = first + (end - first) / 2;
+        const struct tiers_record *record = changes->records[changes->by_key[middle]];
+        if (key_compare(tiers_record_key(record), record->key_len, key, key_len) < 0) {
+            first = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return first;
+}
+
+/* Only the first change of a key has replaced a version from before the entry. */
+static void formers_assign(struct changes *changes, const struct tiers_record *const *formers,
+                           size_t n_formers)
+{
+    for (size_t i = 0; i < changes->n; i++) {
+        const uint32_t number = changes->by_key[i];
+        const struct tiers_record *before = i > 0 ? changes->records[changes->by_key[i - 1]] : NULL;
+        changes->formers[number] =
+            before != NULL && keys_compare(before, changes->records[number]) == 0 ? before : NULL;
+    }
+    for (size_t i = 0; i < n_formers; i++) {
+        const size_t at = key_find(changes, tiers_record_key(formers[i]), formers[i]->key_len);
+        assert(at < changes->n);
+        const uint32_t number = changes->by_key[at];
+        if (revision_of(formers[i]) < revision_of(changes->records[number]) &&
+            changes->formers[number] == NULL) {
+            changes->formers[number] = formers[i];
+            changes->bytes += formers[i]->charge;
+        }
+    }
+    for (size_t i = 0; i < changes->n; i++) {
+        if (changes->formers[i] != NULL) {
+            tiers_record_retain(changes->formers[i]);
+        }
+    }
+}
+
 /* With room for deliveries in front. NULL: out of memory. */
 static struct changes *changes_new(const struct tiers_record *const *records, size_t n,
-                                   size_t n_ports)
+                                   size_t n_ports, const struct tiers_record *const *formers,
+                                   size_t n_formers)
 {
+    const size_t n_arrays = n_formers > 0 ? 2 : 1;
     size_t bytes = sizeof(struct changes) + n_ports * sizeof(struct delivery) +
-                   n * (sizeof(*records) + sizeof(uint32_t));
+                   n * (n_arrays * sizeof(*records) + sizeof(uint32_t));
     struct changes *changes = malloc(bytes);
     if (changes == NULL) {
         return NULL;
     }
     struct delivery *deliveries = (struct delivery *)(void *)(changes + 1);
     const struct tiers_record **copy = (const struct tiers_record **)(void *)(deliveries + n_ports);
-    *changes = (struct changes){
-        .references = 1, .n = n, .records = copy, .by_key = (uint32_t *)(void *)(copy + n)};
+    *changes = (struct changes){.references = 1,
+                                .n = n,
+                                .records = copy,
+                                .by_key = (uint32_t *)(void *)(copy + n_arrays * n)};
     memcpy(copy, records, n * sizeof(*records));
     by_key_sort(changes);
     replaced_drop(changes);
@@ -111,23 +160,19 @@ static struct changes *changes_new(const struct tiers_record *const *records, si
         tiers_record_retain(copy[i]);
         changes->bytes += copy[i]->charge;
     }
+    if (n_formers > 0) {
+        changes->formers = copy + n;
+        formers_assign(changes, formers, n_formers);
+    }
     return changes;
 }
 
 size_t changes_find(const struct changes *changes, const struct range_keys *keys,
                     uint32_t *ret_numbers)
 {
-    size_t first = 0, end = changes->n, n = 0;
-    while (first < end) {
-        size_t middle = first + (end - first) / 2;
-        const struct tiers_record *record = changes->records[changes->by_key[middle]];
-        if (range_begins_after(keys, tiers_record_key(record), record->key_len)) {
-            first = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
-    for (; first < changes->n; first++) {
+    size_t n = 0;
+    for (size_t first = key_find(changes, keys->from, keys->from_len); first < changes->n;
+         first++) {
         const struct tiers_record *record = changes->records[changes->by_key[first]];
         if (!range_contains(keys, tiers_record_key(record), record->key_len)) {
             break;
@@ -152,6 +197,9 @@ void changes_release(struct changes *changes)
     }
     for (size_t i = 0; i < changes->n; i++) {
         tiers_record_release(changes->records[i]);
+        if (changes->formers != NULL && changes->formers[i] != NULL) {
+            tiers_record_release(changes->formers[i]);
+        }
     }
     free(changes);
 }
@@ -214,9 +262,10 @@ void feed_begin(struct feed *feed)
 }
 
 void feed_put(struct feed *feed, const struct tiers_record *const *records, size_t n,
-              uint64_t revision)
+              uint64_t revision, const struct tiers_record *const *formers, size_t n_formers)
 {
-    struct changes *changes = records != NULL ? changes_new(records, n, feed->n_ports) : NULL;
+    struct changes *changes =
+        records != NULL ? changes_new(records, n, feed->n_ports, formers, n_formers) : NULL;
     struct delivery *deliveries = changes != NULL ? (struct delivery *)(void *)(changes + 1) : NULL;
     unsigned begun = atomic_load(&feed->begun);
     if (changes != NULL) {
@@ -229,6 +278,9 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
     feed->last = revision;
     for (size_t i = 0; i < feed->n_ports; i++) {
         struct port *port = &feed->ports[i];
+        if (atomic_load(&port->is_paused)) {
+            continue;
+        }
         if (changes == NULL || !port_has_room(port)) {
             port_lose(port, revision);
         } else {
@@ -248,6 +300,11 @@ size_t feed_backlog_bytes(const struct feed *feed)
         most = bytes > most ? bytes : most;
     }
     return most;
+}
+
+void feed_pause(struct feed *feed, size_t port, bool is_paused)
+{
+    atomic_store(&feed->ports[port].is_paused, is_paused);
 }
 
 int feed_fd(const struct feed *feed, size_t port)

@@ -20,6 +20,8 @@ struct changes {
     size_t n;
     /* In the order in which they were made. Of a key that a revision changes twice, only the last record. */
     const struct tiers_record **records;
+    /* The version that each record has replaced, which may be a tombstone. NULL, also for the array: it is not known. */
+    const struct tiers_record **formers;
     uint32_t *by_key; /* Numbers of the records, in the order of their keys */
 };
 
@@ -33,7 +35,7 @@ void feed_free(struct feed *feed);
 /* The Raft loop: the changes of an entry, as replica_options.on_changes has them. Between two calls
  * no entry has changed anything, unless feed_begin() was called. */
 void feed_put(struct feed *feed, const struct tiers_record *const *records, size_t n,
-              uint64_t revision);
+              uint64_t revision, const struct tiers_record *const *formers, size_t n_formers);
 /* Any thread, before the Raft loop is told to call feed_put() again. */
 void feed_begin(struct feed *feed);
 
@@ -42,6 +44,8 @@ size_t feed_backlog_bytes(const struct feed *feed);
 
 /* ---- For the loop that has this port ---- */
 
+/* A loop without watchers need not be woken. It later sees a gap. */
+void feed_pause(struct feed *feed, size_t port, bool is_paused);
 /* Readable when there is something to take. */
 int feed_fd(const struct feed *feed, size_t port);
 /* The next entry, with a reference. NULL: there is none, and *ret_lost is the revision up to which

@@ -42,9 +42,10 @@ struct hub {
     const struct subject *page_subject;
     uint64_t page_after;
     struct watch_page page;
-    struct watch_event *events;
+    struct watch_event *events, *previous;
     uint32_t *numbers;
-    size_t events_max, numbers_max;
+    size_t events_max, previous_max, numbers_max;
+    bool has_previous; /* Of all its events so far */
 };
 
 /* ---- Rings of watchers ---- */
@@ -142,6 +143,22 @@ static struct watch_event event_of(const struct tiers_record *record)
     return event;
 }
 
+/* For the next event of the page. Returns its bytes. */
+static size_t previous_add(struct hub *hub, const struct watch_event *event,
+                           const struct tiers_record *former)
+{
+    const bool is_new = !event->deleted && event->created == event->revision;
+    hub->has_previous =
+        hub->has_previous && (is_new || former != NULL) && hub->page.n < EVENTS_KEPT_MAX / 2 &&
+        room_for((void **)&hub->previous, &hub->previous_max, hub->page.n + 1, sizeof(*event));
+    if (!hub->has_previous) {
+        return 0;
+    }
+    hub->previous[hub->page.n] =
+        is_new || former->tombstone ? (struct watch_event){0} : event_of(former);
+    return hub->previous[hub->page.n].value_len;
+}
+
 /* Adds the events of an entry after that revision. Returns their bytes. SIZE_MAX: out of memory. */
 static size_t page_add(struct hub *hub, const struct range_keys *keys, uint64_t after,
                        const struct changes *changes)
@@ -159,6 +176,8 @@ static size_t page_add(struct hub *hub, const struct range_keys *keys, uint64_t 
     for (size_t i = 0; i < n; i++) {
         struct watch_event event = event_of(changes->records[hub->numbers[i]]);
         if (event.revision > after) {
+            bytes += previous_add(
+                hub, &event, changes->formers != NULL ? changes->formers[hub->numbers[i]] : NULL);
             hub->events[hub->page.n++] = event;
             bytes += event.key_len + event.value_len + sizeof(event);
         }
@@ -173,6 +192,7 @@ static bool page_make(struct hub *hub, const struct subject *subject, uint64_t a
         return true;
     }
     page_free(hub);
+    hub->has_previous = true;
     size_t bytes = 0, i = recent_find(&hub->recent, after);
     for (; i < hub->recent.n && bytes < PAGE_BYTES; i++) {
         const struct changes *changes = recent_at(&hub->recent, i);
@@ -187,6 +207,7 @@ static bool page_make(struct hub *hub, const struct subject *subject, uint64_t a
         hub->page.revision = hub->position;
     }
     hub->page.events = hub->events;
+    hub->page.previous = hub->has_previous ? hub->previous : NULL;
     hub->page_subject = subject;
     hub->page_after = after;
     return true;
@@ -501,6 +522,7 @@ void hub_free(struct hub *hub)
     hub_end(hub);
     page_free(hub);
     free(hub->events);
+    free(hub->previous);
     free(hub->numbers);
     free(hub);
 }

@@ -44,6 +44,8 @@ struct watch_event {
 /* Valid during the call that gets it. */
 struct watch_page {
     const struct watch_event *events; /* In the order in which they were made */
+    /* The version before each event; revision 0: there was none. NULL: only the history has them all */
+    const struct watch_event *previous;
     size_t n;
     uint64_t revision; /* The watcher has then seen everything up to here */
     /* Several watchers may get the same page. For what the first one makes of it, and who frees

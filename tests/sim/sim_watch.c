@@ -372,10 +372,12 @@ struct hub *sim_watches_hub(struct sim_watches *watches, const struct sim_node *
 }
 
 void sim_watches_changes(void *context, const struct tiers_record *const *records, size_t n,
-                         uint64_t revision)
+                         uint64_t revision, const struct tiers_record *const *formers,
+                         size_t n_formers)
 {
     const struct sim_node *node = context;
-    feed_put(node->world->watches->ports[node->place].feed, records, n, revision);
+    feed_put(node->world->watches->ports[node->place].feed, records, n, revision, formers,
+             n_formers);
 }
 
 void sim_watches_open(struct sim_watches *watches, const struct sim_node *node)

@@ -23,7 +23,8 @@ void sim_watches_close(struct sim_watches *watches, const struct sim_node *node)
 struct hub *sim_watches_hub(struct sim_watches *watches, const struct sim_node *node);
 /* replica_options.on_changes; `context` is the node. */
 void sim_watches_changes(void *context, const struct tiers_record *const *records, size_t n,
-                         uint64_t revision);
+                         uint64_t revision, const struct tiers_record *const *formers,
+                         size_t n_formers);
 
 /* Watchers stay where they are from now on. */
 void sim_watches_rest(struct sim_watches *watches);

@@ -379,7 +379,12 @@ static void entry_add_with_replaced(void)
     tiers_apply_observe_replaced(story.tiers, archive_begin(&past.archive), replaced_note, &list);
     story_go_on(&story);
     tiers_apply_observe_replaced(story.tiers, 0, NULL, NULL);
-    assert_int_equal(replaced_save(&list, story.tiers, &past, STORY_TIME_MS, &n_read, &n_lost), 0);
+    struct tiers_reader *reader = NULL;
+    assert_int_equal(
+        replaced_save(&list, story.tiers, &reader, &past, STORY_TIME_MS, &n_read, &n_lost), 0);
+    if (reader != NULL) {
+        tiers_reader_close(reader);
+    }
     assert_int_equal(n_lost, 0);
     replaced_clear(&list);
     archive_feed();

@@ -18,7 +18,7 @@ static const struct tiers_record *record_of(const char *key, uint64_t revision)
 static void put_one(struct feed *feed, const char *key, uint64_t revision)
 {
     const struct tiers_record *record = record_of(key, revision);
-    feed_put(feed, &record, 1, revision);
+    feed_put(feed, &record, 1, revision, NULL, 0);
     tiers_record_release(record);
 }
 
@@ -49,7 +49,7 @@ static void every_port_gets_the_changes_in_the_order_of_their_operations(void **
                                             record_of("a", 6), record_of("b", 6),
                                             record_of("a", 6), record_of("a", 7)};
     feed_begin(feed);
-    feed_put(feed, records, 6, 8);
+    feed_put(feed, records, 6, 8, NULL, 0);
     put_one(feed, "x", 12);
     for (size_t port = 0; port < PORTS; port++) {
         struct pollfd readable = {.fd = feed_fd(feed, port), .events = POLLIN};
@@ -104,7 +104,7 @@ static void a_port_that_takes_nothing_loses_changes_and_hears_of_it(void **state
     put_one(feed, "a", revision);
     expect_changes(feed, 0, 10000, revision, "a10001 ");
     /* For want of memory, all lose. */
-    feed_put(feed, NULL, 0, revision + 1);
+    feed_put(feed, NULL, 0, revision + 1, NULL, 0);
     assert_null(feed_take(feed, 0, &lost));
     assert_int_equal(lost, revision + 1);
     feed_free(feed);

@@ -167,7 +167,7 @@ static void entry_apply(void)
         }
     }
     if (w.fed && n > 0) {
-        feed_put(w.feed, records, n, w.revision);
+        feed_put(w.feed, records, n, w.revision, NULL, 0);
     }
     while (n > 0) {
         tiers_record_release(records[--n]);

@@ -92,7 +92,7 @@ static void deletes_feed(struct fixture *f, uint64_t ahead)
         records[i] =
             record_tombstone_new(TIERS_SPACE_USER, key, sizeof(key), applied.revision + ahead);
     }
-    feed_put(f->feed, records, KEYS, applied.revision + ahead);
+    feed_put(f->feed, records, KEYS, applied.revision + ahead, NULL, 0);
     for (int i = 0; i < KEYS; i++) {
         tiers_record_release(records[i]);
     }
@@ -164,7 +164,7 @@ static void a_watch_from_now_hears_of_changes_that_it_has_missed(void **state)
 
     answer_next(f); /* Where the feed begins */
     WAIT_UNTIL(heard(client, "\"created\"") == 1);
-    feed_put(f->feed, NULL, 0, 100); /* They are lost */
+    feed_put(f->feed, NULL, 0, 100, NULL, 0); /* They are lost */
     fake_replica_wait_held(f->replica, 1);
     fake_replica_answer(f->replica, 0, REPLICA_NO_HISTORY);
     fake_replica_release(f->replica);
