@@ -124,6 +124,11 @@ struct inbox_item *inbox_take(struct inbox *inbox)
     return reversed(atomic_exchange_explicit(&inbox->newest, NULL, memory_order_acquire));
 }
 
+bool inbox_is_empty(const struct inbox *inbox)
+{
+    return atomic_load(&inbox->newest) == NULL;
+}
+
 int inbox_fd(const struct inbox *inbox)
 {
     return inbox->fd;

@@ -8,6 +8,8 @@
 #ifndef TIERKV_BASE_INBOX_H
 #define TIERKV_BASE_INBOX_H
 
+#include <stdbool.h>
+
 struct inbox;
 
 /* Part of each object that travels. The inbox owns it between put and take. */
@@ -31,6 +33,8 @@ void inbox_wake(struct inbox *inbox);
 /* For the consumer. Takes all waiting items, oldest first, linked by `next`. Returns NULL if there
  * are none. Resets the eventfd. */
 struct inbox_item *inbox_take(struct inbox *inbox);
+/* For the consumer. Does not reset the eventfd. */
+bool inbox_is_empty(const struct inbox *inbox);
 int inbox_fd(const struct inbox *inbox);
 
 #endif

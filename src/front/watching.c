@@ -108,11 +108,11 @@ static void feed_drain(struct watching *watching)
 }
 
 /* What the feed brought before a reply must reach the hub first. */
-static void inboxes_take(struct watching *watching)
+static void inboxes_take(struct watching *watching, bool has_replies)
 {
-    struct inbox_item *item = inbox_take(watching->replies);
+    struct inbox_item *item = has_replies ? inbox_take(watching->replies) : NULL;
 
-    watching->woken = false;
+    watching->woken = watching->has_replies = false;
     feed_drain(watching);
     while (item != NULL) {
         struct replica_operation *operation = (struct replica_operation *)item;
@@ -147,7 +147,7 @@ void watching_turn(struct loop *loop)
     uint64_t now = clock_now_ms();
 
     if (watching->woken) {
-        inboxes_take(watching);
+        inboxes_take(watching, watching->has_replies);
     }
     leader_check(watching);
     waiting_clients_look(watching, now);
@@ -186,6 +186,7 @@ static void on_readable(h2o_socket_t *socket, const char *error)
 
     (void)error;
     loop->watching->woken = true;
+    loop->watching->has_replies |= socket == loop->watching->replies_socket;
 }
 
 int watching_open(struct loop *loop)
@@ -242,7 +243,7 @@ void watching_free(struct loop *loop)
         return;
     }
     if (watching->replies != NULL && watching->hub != NULL) {
-        inboxes_take(watching);
+        inboxes_take(watching, true);
     }
     formers_free(watching);
     hub_free(watching->hub);

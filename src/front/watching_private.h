@@ -20,6 +20,7 @@ struct watching {
     struct inbox *replies; /* Of the replica */
     h2o_socket_t *replies_socket, *feed_socket;
     bool woken;            /* Either of them is readable */
+    bool has_replies;      /* The first one is */
     bool subscribed;       /* See server_watch() */
     bool asking;           /* Where the feed begins. Then it must not end */
     struct question begin; /* That question */

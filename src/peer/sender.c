@@ -17,7 +17,11 @@
 /* With TLS, a longer message takes several writes. A piece also waits while libuv has this much. */
 #define PIECE_BYTES_MAX (1u << 20)
 
-/* One message. Without TLS it is one write: after it was given up, it remains until libuv has done with it. */
+/* Of corked messages that share a write. */
+#define CORKED_BUFFERS_MAX 16
+
+/* One message. Without TLS it ends a write, unless it is corked: after it was given up, it remains until libuv has
+ * done with it. */
 struct sending {
     uv_write_t write;
     struct sender *sender; /* NULL: given up */
@@ -52,9 +56,10 @@ struct sender {
     uv_timer_t pause;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
     unsigned n_passed;     /* How often an attempt has given up one of the name's addresses */
-    /* In order. Without a connection all wait; with a plain one, libuv has them all. */
+    /* In order. Without a connection all wait; with a plain one, libuv has those before `corked`. */
     struct sending *first;
     struct sending **end;
+    struct sending *corked;
     struct sending *unencrypted; /* With TLS: the first one that libuv does not have whole */
     size_t pieces_bytes;         /* Of the connection's pieces that libuv has */
 };
@@ -123,7 +128,7 @@ static void disconnect(struct sender *sender)
     }
     channel_free(sender->channel);
     sender->channel = NULL;
-    sender->unencrypted = NULL;
+    sender->unencrypted = sender->corked = NULL;
     sender->pieces_bytes = 0;
     while (sender->first != NULL) {
         first_give_up(sender);
@@ -135,7 +140,10 @@ static void on_written(uv_write_t *write, int status)
     struct sending *sending = write->data;
     struct sender *sender = sending->sender;
     if (sender != NULL) {
-        assert(sending == sender->first);
+        while (sender->first != sending) {
+            assert(!sender->first->written);
+            first_give_up(sender);
+        }
         sending->written = false;
         first_give_up(sender);
         if (status != 0) {
@@ -152,6 +160,27 @@ static int write_begin(struct sender *sender, struct sending *sending)
                          (unsigned)sending->n_buffers, on_written);
     sending->written = error == 0;
     return error;
+}
+
+/* A failure ends the connection through on_read, as in pieces_write. */
+static void corked_write(struct sender *sender)
+{
+    for (struct sending *last; (last = sender->corked) != NULL; sender->corked = last->next) {
+        uv_buf_t buffers[CORKED_BUFFERS_MAX];
+        size_t n = 0;
+        for (struct sending *at = last; at != NULL && n + at->n_buffers <= CORKED_BUFFERS_MAX;
+             at = at->next) {
+            memcpy(buffers + n, at->buffers, at->n_buffers * sizeof(*buffers));
+            n += at->n_buffers;
+            last = at;
+        }
+        last->written =
+            uv_write(&last->write, (uv_stream_t *)sender->stream, n > 0 ? buffers : last->buffers,
+                     (unsigned)(n > 0 ? n : last->n_buffers), on_written) == 0;
+        if (!last->written) {
+            stream_break(sender->stream);
+        }
+    }
 }
 
 /* Encrypts the next part of the message. NULL: out of memory. */
@@ -435,7 +464,10 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
     for (size_t i = 0; i < n; i++) {
         payload_add(sending, message_payload(message, i));
     }
-    if (sender->stream != NULL && sender->channel == NULL && write_begin(sender, sending) != 0) {
+    const bool is_plain = sender->stream != NULL && sender->channel == NULL;
+    if (is_plain && senders->is_corked) {
+        sender->corked = sender->corked != NULL ? sender->corked : sending;
+    } else if (is_plain && write_begin(sender, sending) != 0) {
         free(sending);
         return RAFT_NOMEM;
     }
@@ -451,6 +483,15 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
         attempt(sender);
     }
     return 0;
+}
+
+void senders_cork(struct senders *senders, bool is_corked)
+{
+    senders->is_corked = is_corked;
+    for (struct sender *sender = senders->first; sender != NULL && !is_corked;
+         sender = sender->next) {
+        corked_write(sender);
+    }
 }
 
 void senders_close(struct senders *senders)

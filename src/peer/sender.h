@@ -24,11 +24,13 @@ struct sender;
 struct senders {
     struct calls calls;
     struct sender *first; /* One for each peer that was ever sent a message */
+    bool is_corked;
 };
 
-/* See wire_send and wire_close. */
+/* See wire_send, wire_cork and wire_close. */
 int senders_send(struct senders *senders, const struct raft_message *message, wire_done done,
                  void *owner);
+void senders_cork(struct senders *senders, bool is_corked);
 void senders_close(struct senders *senders);
 /* calls.introduce reports each preamble that it has made. */
 void senders_introduced(struct senders *senders, const struct preamble *preamble);

@@ -113,6 +113,11 @@ int wire_send(struct wire *wire, const struct raft_message *message, wire_done d
     return senders_send(&wire->senders, message, done, owner);
 }
 
+void wire_cork(struct wire *wire, bool is_corked)
+{
+    senders_cork(&wire->senders, is_corked);
+}
+
 void wire_close(struct wire *wire)
 {
     acceptor_close(wire->acceptor);

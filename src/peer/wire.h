@@ -51,6 +51,8 @@ void wire_queue(struct wire *wire);
  * payloads must stay until then; everything else is copied. The caller bounds the messages that
  * wait. 0, or RAFT_NOMEM and `done` is not called. */
 int wire_send(struct wire *wire, const struct raft_message *message, wire_done done, void *owner);
+/* Messages between a call with `true` and one with `false` share a write to each peer without TLS. */
+void wire_cork(struct wire *wire, bool is_corked);
 /* Only within serve_state: the TLS of that connection, which the caller then owns. NULL: it is plain. */
 struct channel *wire_channel_take(struct wire *wire);
 /* Gives up all messages, frees the wire, and calls nothing afterwards. The loop must run until libuv

@@ -506,7 +506,9 @@ static void turn_settle(struct replica *replica)
     change_advance(replica);
     propose_resume(replica);
     catch_up_turn(replica);
+    wire_cork(replica->wire, true); /* A response and the news of its commit */
     forward_turn(replica);
+    wire_cork(replica->wire, false);
     session_orphans_turn(replica);
     propose_pump(replica);
     leader_lease_settle(&replica->leader_lease, &replica->driver);

@@ -23,6 +23,7 @@ struct port {
     _Atomic size_t n, bytes;
     _Atomic uint64_t lost;
     _Atomic bool is_paused;
+    bool has_taken;          /* The last look into the inbox found entries. Only the loop uses it */
     struct inbox_item *next; /* Taken from the inbox. Only the loop uses it */
 };
 
@@ -318,7 +319,10 @@ struct changes *feed_take(struct feed *feed, size_t port_number, uint64_t *ret_l
     /* First: what was put before it was lost is then in the inbox. */
     uint64_t lost = atomic_load(&port->lost);
     if (port->next == NULL) {
-        port->next = inbox_take(port->inbox);
+        /* The descriptor was just reset. If it is readable again, the loop comes back. */
+        port->next =
+            port->has_taken && inbox_is_empty(port->inbox) ? NULL : inbox_take(port->inbox);
+        port->has_taken = port->next != NULL;
     }
     if (port->next == NULL) {
         *ret_lost = lost;

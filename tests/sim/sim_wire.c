@@ -56,6 +56,12 @@ struct channel *wire_channel_take(struct wire *wire)
     return NULL;
 }
 
+void wire_cork(struct wire *wire, bool is_corked)
+{
+    (void)wire;
+    (void)is_corked;
+}
+
 void wire_close(struct wire *wire)
 {
     sim_network_crash(&wire->node->world->network, wire->node->place);

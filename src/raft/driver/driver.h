@@ -93,6 +93,9 @@ enum driver_health {
     DRIVER_HEALTH_N
 };
 
+/* Indexes from here on number the rounds of reads: see read_index.c. */
+#define DRIVER_NONCE_BASE (UINT64_C(1) << 62)
+
 /* What a leader holds back for a peer. Only gather.c writes it. */
 struct driver_gathered {
     struct raft_append_entries append; /* Not sent yet, if it has entries */
@@ -117,6 +120,9 @@ struct driver_peer {
     raft_index told_last;
     uint64_t heard_ms;    /* When the peer's last message came; 0: never */
     uint64_t followed_ms; /* When the peer last answered this node as its leader; 0: never */
+    /* What this node last told it, as its leader, about the log, and when */
+    struct raft_append_entries_result result;
+    uint64_t result_ms;
     bool too_far_behind;
     struct driver_gathered gathered;
     /* Last entry sent at a limited rate; the next ones wait until it is confirmed. See send.c */

@@ -15,7 +15,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define NONCE_BASE (UINT64_C(1) << 62)
 /* A round without an answer for this long counts as lost. */
 #define ROUND_MS_MAX 50
 
@@ -35,7 +34,7 @@ static void begin_round(struct driver *driver)
             .server_id = server->id,
             .server_address = server->address,
             .append_entries = {.term = driver->raft.current_term,
-                               .prev_log_index = NONCE_BASE + driver->nonce,
+                               .prev_log_index = DRIVER_NONCE_BASE + driver->nonce,
                                .prev_log_term = driver->raft.current_term}};
         driver_send_plain(driver, &message);
     }
@@ -120,13 +119,13 @@ void driver_reads_retry(struct driver *driver)
 bool driver_read_result(struct driver *driver, const struct raft_message *message)
 {
     const struct raft_append_entries_result *result = &message->append_entries_result;
-    if (result->rejected < NONCE_BASE) {
+    if (result->rejected < DRIVER_NONCE_BASE) {
         return false;
     }
     if (result->term > driver->raft.current_term) {
         return false; /* The core has to step down */
     }
-    uint64_t nonce = result->rejected - NONCE_BASE;
+    uint64_t nonce = result->rejected - DRIVER_NONCE_BASE;
     struct driver_peer *peer = driver_peer(driver, message->server_id);
     if (peer != NULL && driver_is_leader(driver) && result->term == driver->raft.current_term &&
         nonce <= driver->nonce && nonce > peer->nonce_acked) {

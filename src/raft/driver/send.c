@@ -504,6 +504,26 @@ static void send_vote_result(struct driver *driver, const struct raft_message *m
     driver_send_plain(driver, &told);
 }
 
+/* Leaves out a success that the leader was told a moment ago. A message that announces a commit would cause one. */
+static void send_append_result(struct driver *driver, const struct raft_message *message)
+{
+    const struct raft_append_entries_result *result = &message->append_entries_result;
+    struct driver_peer *peer = driver_peer(driver, message->server_id);
+    const uint64_t now = driver->callbacks->now_ms(driver->context);
+    if (peer == NULL ||
+        (result->rejected == 0 && peer->result.rejected == 0 && result->term == peer->result.term &&
+         result->last_log_index == peer->result.last_log_index &&
+         result->capacity == peer->result.capacity &&
+         now < peer->result_ms + driver->raft.heartbeat_timeout / 8)) {
+        return;
+    }
+    if (result->rejected < DRIVER_NONCE_BASE) {
+        peer->result = *result;
+        peer->result_ms = now;
+    }
+    driver_send_plain(driver, message);
+}
+
 void driver_send(struct driver *driver, const struct raft_message *message)
 {
     switch (message->type) {
@@ -515,6 +535,9 @@ void driver_send(struct driver *driver, const struct raft_message *message)
         if (driver_peer(driver, message->server_id) != NULL) {
             driver_peer(driver, message->server_id)->snapshot_due = true;
         }
+        break;
+    case RAFT_APPEND_ENTRIES_RESULT:
+        send_append_result(driver, message);
         break;
     case RAFT_REQUEST_VOTE_RESULT:
         send_vote_result(driver, message);

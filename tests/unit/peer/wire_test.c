@@ -259,6 +259,30 @@ static void messages_arrive_in_order_with_their_sender(void **state)
     assert_int_equal(fixture->peer.last.server_id, SELF);
 }
 
+/* More than fit into one write, and one that the socket does not take at once. */
+static void corked_messages_wait_and_arrive_in_order(void **state)
+{
+    struct fixture *fixture = *state;
+
+    end_open(fixture, &fixture->peer, PEER);
+    send_term(fixture, 1);
+    wait_received(fixture, &fixture->peer, 1);
+    wire_cork(fixture->self.wire, true);
+    for (raft_term term = 2; term <= 40; term++) {
+        send_term(fixture, term);
+        if (term == 20) {
+            send_large(fixture);
+        }
+    }
+    wait_for_silence(fixture);
+    assert_int_equal(fixture->peer.n_received, 1);
+    wire_cork(fixture->self.wire, false);
+    send_term(fixture, 41);
+    wait_received(fixture, &fixture->peer, 42);
+    wait_done(fixture, 42);
+    assert_int_equal(fixture->peer.last.request_vote.term, 41);
+}
+
 /* With Nagle's algorithm a message would wait up to 40 ms for the acknowledgement of the one
  * before. */
 static void no_message_waits_for_nagle(void **state)
@@ -483,6 +507,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(messages_arrive_in_order_with_their_sender),
+        TEST(corked_messages_wait_and_arrive_in_order),
         TEST(no_message_waits_for_nagle),
         TEST(large_entries_arrive_whole),
         TEST(a_message_waits_for_a_peer_that_is_starting),

@@ -66,6 +66,39 @@ static void every_port_gets_the_changes_in_the_order_of_their_operations(void **
     feed_free(feed);
 }
 
+static void a_change_knows_the_version_before_it_as_far_as_that_was_told(void **state)
+{
+    struct feed *feed = feed_new(1);
+    uint64_t lost;
+    /* Nobody has told what came before c5. The last three are the versions that were replaced. */
+    const struct tiers_record *records[] = {record_of("c", 5), record_of("a", 6), record_of("a", 6),
+                                            record_of("c", 7), record_of("a", 2), record_of("a", 6),
+                                            record_of("c", 5)};
+    feed_put(feed, records, 4, 7, records + 4, 3);
+    struct changes *changes = feed_take(feed, 0, &lost);
+    assert_int_equal(changes->n, 3);
+    assert_null(changes->formers[0]);
+    assert_ptr_equal(changes->formers[1], records[4]);
+    assert_ptr_equal(changes->formers[2], records[0]);
+    changes_release(changes);
+    for (size_t i = 0; i < 7; i++) {
+        tiers_record_release(records[i]);
+    }
+    feed_free(feed);
+}
+
+static void a_paused_port_is_not_woken_and_then_sees_the_gap(void **state)
+{
+    struct feed *feed = feed_new(1);
+    feed_pause(feed, 0, true);
+    put_one(feed, "a", 5);
+    assert_int_equal(poll(&(struct pollfd){.fd = feed_fd(feed, 0), .events = POLLIN}, 1, 0), 0);
+    feed_pause(feed, 0, false);
+    put_one(feed, "a", 9);
+    expect_changes(feed, 0, 5, 9, "a9 ");
+    feed_free(feed);
+}
+
 static void after_a_pause_nobody_knows_what_came_before(void **state)
 {
     struct feed *feed = feed_new(1);
@@ -115,6 +148,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_port_gets_the_changes_in_the_order_of_their_operations),
         cmocka_unit_test(after_a_pause_nobody_knows_what_came_before),
+        cmocka_unit_test(a_change_knows_the_version_before_it_as_far_as_that_was_told),
+        cmocka_unit_test(a_paused_port_is_not_woken_and_then_sees_the_gap),
         cmocka_unit_test(a_port_that_takes_nothing_loses_changes_and_hears_of_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
