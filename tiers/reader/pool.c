@@ -8,6 +8,7 @@
  *
  * Switching threads costs more than a look-up. So a thread takes up to PAGES_AT_ONCE jobs that name
  * their page, if that many wait. It has the kernel read all pages at once, and returns the jobs together.
+ * If the file exceeds memory, only the first of those pages enters the page cache. Popular pages still get there soon.
  *
  * Failures: if a thread cannot be started, the others do its work; without any thread the submit
  * fails. */
@@ -19,7 +20,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define PAGES_AT_ONCE 8
+#define PAGES_AT_ONCE 16
+_Static_assert(PAGES_AT_ONCE <= WARM_LEAVES_MAX, "they are read at once");
 
 struct worker {
     struct reader_pool *pool;
@@ -171,14 +173,33 @@ static struct reader_job *job_take(struct reader_pool *pool)
     return job;
 }
 
+/* If this fails, each job reads its page itself. */
+static void pages_read(const struct reader_job *jobs, struct warm_read *snapshot)
+{
+    void *direct[PAGES_AT_ONCE];
+    size_t n = 0;
+    for (const struct reader_job *job = jobs; job != NULL; job = job->next) {
+        if (job->is_direct && job != jobs) {
+            direct[n++] = job->page;
+        } else {
+            (void)madvise(job->page, 1, MADV_WILLNEED);
+        }
+    }
+    if (n > 0 && !warm_leaves_read(snapshot, direct, n)) {
+        while (n > 0) {
+            (void)madvise(direct[--n], 1, MADV_WILLNEED);
+        }
+    }
+}
+
 static void jobs_run(struct reader_job *jobs, struct warm_read *snapshot)
 {
     if (jobs->inbox == NULL) {
         jobs->run(jobs, snapshot);
         return;
     }
-    for (const struct reader_job *job = jobs; jobs->next != NULL && job != NULL; job = job->next) {
-        (void)madvise(job->page, 1, MADV_WILLNEED); /* If it fails, the job reads the page itself */
+    if (jobs->next != NULL) {
+        pages_read(jobs, snapshot);
     }
     for (struct reader_job *job = jobs, *next; job != NULL; job = next) {
         next = job->next;
@@ -213,6 +234,7 @@ static void *pool_worker_run(void *argument)
         queue->n_running--;
     }
     pthread_mutex_unlock(&pool->mutex);
+    warm_leaves_free(worker->snapshot);
     return NULL;
 }
 

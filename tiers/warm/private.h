@@ -26,6 +26,8 @@
 #define WARM_FORMAT_FRAMES    4
 #define WARM_FORMAT_LONG_KEYS 5
 
+#define WARM_NOT_OPENED (-2)
+
 struct warm {
     MDB_env *env;
     MDB_dbi main;
@@ -33,6 +35,7 @@ struct warm {
     MDB_dbi segments;
     MDB_dbi meta;
     int lock_fd;
+    _Atomic int direct_fd;     /* For leaves.c; WARM_NOT_OPENED at first */
     struct warm_check checked; /* Result of the check at opening */
     bool made;                 /* The file was new at opening */
     struct warm_scrub *scrub;  /* The mover's; NULL: none */

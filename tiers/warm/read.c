@@ -10,6 +10,7 @@
 #include "base/prefetch.h"
 #include "warm/cursor.h"
 #include "warm/item.h"
+#include "warm/leaves.h"
 #include "warm/read_ahead.h"
 
 #include <assert.h>
@@ -35,6 +36,7 @@ struct warm_read {
     const void *long_value; /* The last one met, in the map; NULL: none */
     size_t long_value_len;
     struct warm_decoder decoder;
+    struct warm_leaves *leaves; /* NULL: none were read */
     bool begun;
     uint64_t commits; /* That warm_read_refresh knows the snapshot to have */
 };
@@ -60,6 +62,7 @@ void warm_read_close(struct warm_read *read)
     if (read->txn != NULL) {
         mdb_txn_abort(read->txn);
     }
+    warm_leaves_free(read);
     warm_decoder_free(&read->decoder);
     free(read);
 }
@@ -134,10 +137,30 @@ int warm_get(struct warm_read *read, enum tiers_space space, const void *key, si
     if (warm_key_is_long(key_len)) {
         const struct warm_long_keys keys = warm_read_long_keys(read, space);
         rc = warm_long_get(&keys, &lookup, &data);
+    } else if (read->leaves != NULL && space == TIERS_SPACE_USER &&
+               leaves_get(read->leaves, read, mdb_txn_id(read->txn), &lookup, &data)) {
+        rc = 0;
     } else {
         rc = mdb_get(read->txn, read->warm->spaces[space], &lookup, &data);
     }
     return rc != 0 ? warm_error(rc) : item_take(read, &lookup, &data, ret_item);
+}
+
+bool warm_leaves_read(struct warm_read *read, void *const pages[], size_t n)
+{
+    if (warm_read_begin(read) != 0) {
+        return false;
+    }
+    const bool has_read =
+        leaves_read(&read->leaves, read->warm, read, mdb_txn_id(read->txn), pages, n);
+    warm_read_end(read);
+    return has_read;
+}
+
+void warm_leaves_free(struct warm_read *read)
+{
+    leaves_free(read->leaves);
+    read->leaves = NULL;
 }
 
 void warm_value_prefetch(const struct warm_item *item)

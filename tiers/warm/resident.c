@@ -9,29 +9,18 @@
  * absent. The real look-up is always LMDB's.
  */
 #include "warm/layout.h"
+#include "warm/lookup.h"
 #include "warm/private.h"
 
-#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 /* The most that one page fault maps. */
 #define FOLIO_BYTES_MAX (2u << 20)
-/* LMDB's own limit. */
-#define DEPTH_MAX 32
 /* The kernel is asked about this many pages at a time. */
 #define BLOCK_PAGES 64
 /* Bit in a block's word: the whole block is in memory. */
 #define BLOCK_WHOLE ((uint64_t)1 << 16)
-
-struct lookup {
-    struct warm_residency *residency;
-    unsigned char *map; /* Start of LMDB's file in memory */
-    uint64_t map_pages;
-    size_t page_bytes;
-    const unsigned char *key;
-    size_t key_len;
-};
 
 /* Page and epoch in one word. 48 bits for the page are enough for 2^60 bytes. */
 static uint64_t page_in_epoch(const struct warm_residency *residency, uint64_t page)
@@ -84,61 +73,11 @@ static bool page_resident(const struct lookup *lookup, uint64_t page)
     return true;
 }
 
-/* Returns a node; NULL: it does not lie inside the page. */
-static const unsigned char *node_at(const struct lookup *lookup, const unsigned char *page,
-                                    size_t i)
-{
-    size_t at = number_get(page, PAGE_HEADER_BYTES + 2 * i, 2);
-    if (at > lookup->page_bytes - NODE_HEADER_BYTES ||
-        number_get(page + at, 6, 2) > lookup->page_bytes - NODE_HEADER_BYTES - at) {
-        return NULL;
-    }
-    return page + at;
-}
-
-/* Compares the key with the node's: below, at or above 0. */
-static int node_compare(const struct lookup *lookup, const unsigned char *node)
-{
-    size_t len = number_get(node, 6, 2);
-    int order = memcmp(lookup->key, node + NODE_HEADER_BYTES,
-                       lookup->key_len < len ? lookup->key_len : len);
-    return order != 0 ? order : (lookup->key_len > len) - (lookup->key_len < len);
-}
-
-/* The last node whose key is not above the key of the look-up. The first node of a branch is below
- * all keys. NULL: there is none, or the page has an unexpected form. */
-static const unsigned char *node_find(const struct lookup *lookup, const unsigned char *page,
-                                      unsigned kind)
-{
-    size_t lower = number_get(page, PAGE_LOWER_AT, 2);
-    if (number_get(page, PAGE_FLAGS_AT, 2) != kind || lower < PAGE_HEADER_BYTES ||
-        lower > lookup->page_bytes) {
-        return NULL;
-    }
-    size_t low = 0;
-    size_t high = (lower - PAGE_HEADER_BYTES) / 2;
-    const unsigned char *found = NULL;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        const unsigned char *node = node_at(lookup, page, middle);
-        if (node == NULL) {
-            return NULL;
-        }
-        if ((kind == PAGE_BRANCH && middle == 0) || node_compare(lookup, node) >= 0) {
-            found = node;
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return found;
-}
-
 /* Whether the value is in memory, too. The leaf is. */
 static bool value_resident(const struct lookup *lookup, const unsigned char *page)
 {
-    const unsigned char *node = node_find(lookup, page, PAGE_LEAF);
-    if (node == NULL || node_compare(lookup, node) != 0 ||
+    const unsigned char *node = lookup_node_find(lookup, page, PAGE_LEAF);
+    if (node == NULL || lookup_node_compare(lookup, node) != 0 ||
         (number_get(node, 4, 2) & NODE_ELSEWHERE) == 0) {
         return true;
     }
@@ -153,51 +92,32 @@ static bool value_resident(const struct lookup *lookup, const unsigned char *pag
                            lookup->residency->without_values ? 1 : n);
 }
 
-/* Finds a tree of the snapshot. Its row lies in a page that contains its own number. From
- * that follows where the map begins. */
-static bool tree_find(struct warm_read *read, const char *name, struct lookup *lookup,
-                      struct tree *ret_tree)
-{
-    MDB_val row;
-    if (!warm_read_tree_row(read, name, &row) || row.mv_size != TREE_BYTES) {
-        return false;
-    }
-    unsigned char *bytes = row.mv_data;
-    unsigned char *page = bytes - (uintptr_t)bytes % lookup->page_bytes;
-    uint64_t number = number_get(page, 0, 8);
-    if (number_get(page, PAGE_FLAGS_AT, 2) != PAGE_LEAF || number >= lookup->map_pages) {
-        return false;
-    }
-    lookup->map = page - number * lookup->page_bytes;
-    *ret_tree = tree_get(bytes);
-    return true;
-}
-
 static bool row_resident(struct warm_read *read, struct warm_residency *residency,
                          const char *tree_name, const void *key, size_t key_len)
 {
-    const struct warm *warm = warm_read_warm(read);
-    struct lookup lookup = {.residency = residency,
-                            .page_bytes = warm->page_bytes,
-                            .map_pages = warm->map_bytes / warm->page_bytes,
-                            .key = key,
-                            .key_len = key_len};
+    struct lookup lookup = {.residency = residency, .key = key, .key_len = key_len};
     struct tree tree;
     residency->missing = NULL;
+    residency->is_leaf_missing = false;
     /* mincore counts in pages of this size. */
-    if (lookup.page_bytes != (size_t)getpagesize() || !tree_find(read, tree_name, &lookup, &tree)) {
+    if (!lookup_tree_find(read, tree_name, &lookup, &tree) ||
+        lookup.page_bytes != (size_t)getpagesize()) {
         return false;
     }
     if (tree.root == NO_PAGE) {
         return true;
     }
     uint64_t page = tree.root;
-    for (unsigned depth = 1; depth <= DEPTH_MAX && page_resident(&lookup, page); depth++) {
+    for (unsigned depth = 1; depth <= LOOKUP_DEPTH_MAX; depth++) {
+        if (!page_resident(&lookup, page)) {
+            residency->is_leaf_missing = depth == tree.depth;
+            return false;
+        }
         const unsigned char *bytes = lookup.map + page * lookup.page_bytes;
         if (depth == tree.depth) {
             return value_resident(&lookup, bytes);
         }
-        const unsigned char *node = node_find(&lookup, bytes, PAGE_BRANCH);
+        const unsigned char *node = lookup_node_find(&lookup, bytes, PAGE_BRANCH);
         if (node == NULL) {
             return false;
         }
@@ -233,10 +153,9 @@ bool warm_resident(struct warm_read *read, struct warm_residency *residency, enu
 void warm_unmap(struct warm_read *read, const void *value, size_t value_len)
 {
     const struct warm *warm = warm_read_warm(read);
-    struct lookup lookup = {.page_bytes = warm->page_bytes,
-                            .map_pages = warm->map_bytes / warm->page_bytes};
+    struct lookup lookup = {0};
     struct tree tree;
-    if (!tree_find(read, WARM_USER_TREE, &lookup, &tree)) {
+    if (!lookup_tree_find(read, WARM_USER_TREE, &lookup, &tree)) {
         return;
     }
     const size_t at = (uintptr_t)value - (uintptr_t)lookup.map;

@@ -558,6 +558,7 @@ int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_ma
         return TIERS_NO_MEMORY;
     }
     warm->lock_fd = -1;
+    warm->direct_fd = WARM_NOT_OPENED;
     pthread_mutex_init(&warm->mutex, NULL);
     int error = directory_lock(warm, directory, error_text, error_text_size);
     if (error == 0) {
@@ -601,6 +602,9 @@ void warm_close(struct warm *warm)
     }
     if (warm->lock_fd >= 0) {
         close(warm->lock_fd);
+    }
+    if (warm->direct_fd >= 0) {
+        close(warm->direct_fd);
     }
     warm_encoder_free(&warm->encoder);
     warm_dictionaries_free(&warm->dictionaries);

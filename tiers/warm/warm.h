@@ -133,13 +133,14 @@ int warm_get_near(struct warm_read *read, enum tiers_space space, const void *ke
                   struct warm_item *ret_item);
 /* Remembers pages and blocks of pages that were in memory, so that each epoch asks for them once.
  * One per thread, zeroed at first. The owner changes the epoch about once a second. */
-#define WARM_RESIDENCY_PAGES  1024
+#define WARM_RESIDENCY_PAGES  8192
 #define WARM_RESIDENCY_BLOCKS 8192
 struct warm_residency {
     uint16_t epoch;
     bool whole_blocks;   /* Set by the owner: ask about blocks first, since most are complete */
     bool without_values; /* Set by the owner: it reads no values, only the heads of items */
     void *missing; /* The page of the map that the last call found absent. NULL: not a single one */
+    bool is_leaf_missing; /* It is a leaf */
     uint64_t pages[WARM_RESIDENCY_PAGES];
     uint64_t blocks[WARM_RESIDENCY_BLOCKS];
 };
@@ -147,6 +148,12 @@ struct warm_residency {
  * find all pages in memory. Never waits for a disk. False: they are not, or it cannot tell. */
 bool warm_resident(struct warm_read *read, struct warm_residency *residency, enum tiers_space space,
                    const void *key, size_t key_len);
+/* Call it outside a snapshot. Reads these leaves of the map at once, past the page cache, and waits for them.
+ * Until the next call or commit, warm_get finds user keys in them without the disk. False: the system cannot do so. */
+#define WARM_LEAVES_MAX 16
+bool warm_leaves_read(struct warm_read *read, void *const pages[], size_t n);
+/* Frees what that has taken. It may wait for tens of milliseconds, so threads should not take turns with it. */
+void warm_leaves_free(struct warm_read *read);
 /* Call it between begin and end. Starts to read the pages of a long inline value in one piece.
  * Copying it would read them one by one. */
 void warm_value_prefetch(const struct warm_item *item);

@@ -230,13 +230,13 @@ static void waiting_jobs_that_name_their_page_return_together(void **state)
     struct reader_inbox inboxes[2];
     struct reader_job first = {.run = gate_pass},
                       last = {.inbox = &inboxes[1], .run = gate_pass, .page = story};
-    struct page_job jobs[11];
+    struct page_job jobs[19];
     assert_int_equal(reader_pool_open(story->f->tiers->warm, 1, &pool), 0);
     reader_inbox_open(&inboxes[0], -1);
     reader_inbox_open(&inboxes[1], -1);
     pthread_mutex_lock(&gate);
     assert_true(reader_pool_submit(pool, &first));
-    for (size_t i = 0; i < 11; i++) {
+    for (size_t i = 0; i < 19; i++) {
         jobs[i].job = (struct reader_job){.inbox = &inboxes[0], .run = page_job_run, .page = story};
         assert_true(reader_pool_submit(pool, &jobs[i].job));
     }
@@ -245,9 +245,9 @@ static void waiting_jobs_that_name_their_page_return_together(void **state)
 
     assert_ptr_equal(reader_inbox_wait(&inboxes[1]), &last);
     const struct reader_job *job = reader_inbox_take(&inboxes[0]);
-    for (size_t i = 0; i < 11; i++, job = job->next) {
+    for (size_t i = 0; i < 19; i++, job = job->next) {
         assert_ptr_equal(job, &jobs[i].job);
-        assert_int_equal(jobs[i].found_returned, i >= 8);
+        assert_int_equal(jobs[i].found_returned, i >= 16);
     }
     assert_null(job);
     reader_inbox_close(&inboxes[0]);

@@ -6,6 +6,8 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -141,12 +143,73 @@ static void a_scan_does_not_wait_for_each_page(void **state)
     warm_read_close(read);
 }
 
+static uint64_t digest_of(struct warm_read *read, const char *key)
+{
+    struct warm_item item = {0};
+    assert_int_equal(warm_read_begin(read), 0);
+    const int error = warm_get(read, TIERS_SPACE_USER, key, strlen(key), &item);
+    assert_true(error == 0 || error == TIERS_NOT_FOUND);
+    warm_read_end(read);
+    return item.digest;
+}
+
+static void leaves_that_are_read_directly_serve_until_the_next_commit(void **state)
+{
+    struct fixture *f = *state;
+    static struct warm_residency residency;
+    struct warm_read *read = NULL;
+    char keys[WARM_LEAVES_MAX][16];
+    void *pages[WARM_LEAVES_MAX];
+    size_t n = 0;
+    fill(f);
+    reopen(f);
+    forget(f);
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    for (unsigned i = 0; i < N_KEYS && n < WARM_LEAVES_MAX; i += 10) {
+        const size_t key_len = key_of(i, keys[n]);
+        assert_int_equal(warm_read_begin(read), 0);
+        const bool is_there = warm_resident(read, &residency, TIERS_SPACE_USER, keys[n], key_len);
+        warm_read_end(read);
+        if (!is_there && residency.is_leaf_missing) {
+            pages[n++] = residency.missing;
+        } else {
+            assert_int_equal(digest_of(read, keys[n]), 77); /* Brings the branches */
+        }
+    }
+    if (n < WARM_LEAVES_MAX || !warm_leaves_read(read, pages, n)) {
+        print_message("left out: the file system has no direct reads\n");
+        warm_read_close(read);
+        skip();
+    }
+    for (size_t i = 0; i < n; i++) {
+        unsigned char is_cached = 1;
+        assert_int_equal(digest_of(read, keys[i]), 77);
+        assert_int_equal(mincore(pages[i], 1, &is_cached), 0);
+        assert_int_equal(is_cached & 1, 0);
+    }
+
+    /* LMDB takes freed pages again, so a later leaf may get the number of a copy. */
+    for (uint64_t digest = 1; digest <= 60; digest++) {
+        static char value[VALUE_BYTES];
+        const char *key = keys[digest / 20];
+        struct warm_write *write = begin(f);
+        assert_int_equal(warm_put_inline(write, TIERS_SPACE_USER, key, strlen(key), &some_meta,
+                                         digest, value, sizeof(value)),
+                         0);
+        assert_int_equal(warm_write_commit(write), 0);
+        assert_int_equal(digest_of(read, key), digest);
+    }
+    warm_read_close(read);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_was_read_is_in_memory_and_what_was_dropped_is_not,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_scan_does_not_wait_for_each_page, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(leaves_that_are_read_directly_serve_until_the_next_commit,
+                                        set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
