@@ -26,7 +26,7 @@
  * as less than 1 % of the reads. */
 #define MOVE_COST      (1.0 / 8)
 #define MOVES_COST_MAX 0.009
-/* An unused value that was pushed out, if its read is sure to come. That read then counts, too. */
+/* An unused value that was pushed out, if its read is sure to come. */
 #define LOST_COST 0.5
 /* In standard deviations. It exceeds the lead that a switch needs, so an inexact rule loses a tie. */
 #define INEXACT_COST 1.25
@@ -205,7 +205,8 @@ static struct key *key_add(struct shadows *shadows, uint64_t hash)
     if (shadows->n >= most) {
         keys_forget(shadows, shadows->n - most + most / 8);
     }
-    double place = (double)(hash >> 16 & 0xFFFF) / 0x10000 * (shadows->keys - (double)shadows->n);
+    const double absent = shadows->keys - (double)shadows->n;
+    const double place = (double)(hash >> 16 & 0xFFFF) / 0x10000 * absent;
     struct key *key = &shadows->table[shadows->n++];
     *key = (struct key){.hash = hash};
     *slot_of(shadows, hash) = (uint16_t)shadows->n;
@@ -215,6 +216,8 @@ static struct key *key_add(struct shadows *shadows, uint64_t hash)
             key->warm |= (uint8_t)(1u << rule);
             shadow->unused--;
             shadow->used++;
+        } else { /* It may be one that was pushed out. Its read is then no longer to come */
+            shadow->lost -= shadow->lost / fmax(1, absent - (double)shadow->unused);
         }
     }
     return key;
