@@ -600,7 +600,7 @@ static void on_wake(uv_async_t *handle)
     if (atomic_load(&replica->loop.stopping)) {
         begin_stop(replica);
     } else if (!replica->driver.failed) {
-        if (replica->leases.is_preloading) {
+        if (replica->leases.is_preloading || replica->leases.is_reading) {
             leases_turn(replica);
         }
         transfer_serve_poll(replica);

@@ -53,6 +53,8 @@ struct state {
     /* That entry, if it is still decoded; else NULL. So most entries are decompressed once */
     const void *decoded_entry;
     struct command_entry_view decoded;
+    struct preload leases;      /* For state_leases_preload */
+    uint64_t leases_id;         /* For which it was begun, if it has ranges */
     struct preload expiring;    /* For state_expiring */
     uint64_t expiring_until_ms; /* The time for which it was begun; 0: it was not */
 };
@@ -105,6 +107,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
                     : TIERS_NO_MEMORY;
     cluster_version_follow(state);
     error = error == 0 ? preload_open(&state->preload, &state->store) : error;
+    error = error == 0 ? preload_open(&state->leases, &state->store) : error;
     error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
     error = error == 0 ? access_open(&state->access, &state->store) : error;
@@ -122,6 +125,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
 void state_close(struct state *state)
 {
     preload_close(&state->preload);
+    preload_close(&state->leases);
     preload_close(&state->expiring);
     effects_free(&state->effects);
     access_close(&state->access);
@@ -498,6 +502,7 @@ bool state_preload_entry(struct state *state, uint64_t index, const void *entry,
 uint64_t state_preload_progress(const struct state *state)
 {
     return tiers_preload_progress(state->preload.engine) +
+           tiers_preload_progress(state->leases.engine) +
            tiers_preload_progress(state->expiring.engine);
 }
 
@@ -642,6 +647,20 @@ int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit,
 uint64_t state_expires_first_ms(const struct state *state)
 {
     return state->store.expires_first_ms;
+}
+
+bool state_leases_preload(struct state *state, uint64_t lease, size_t keys_max)
+{
+    if (preload_run(&state->leases) && (!state->leases.has_ranges || state->leases_id != lease)) {
+        preload_clear(&state->leases);
+        preload_leases(&state->leases, lease, keys_max);
+        state->leases_id = lease;
+    }
+    if (state->leases_id != lease || !preload_run(&state->leases)) {
+        return false;
+    }
+    preload_clear(&state->leases);
+    return true;
 }
 
 bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max)

@@ -252,6 +252,19 @@ bool preload_entry(struct preload *preload, const struct names *names, uint64_t 
     return preload->n_ops < OPS_ENOUGH && !preload->has_ranges;
 }
 
+void preload_leases(struct preload *preload, uint64_t lease, size_t keys_max)
+{
+    /* The first time, the engine may only find out that pages are missing. */
+    for (int i = 0; i < 2 && !preload->has_ranges; i++) {
+        if (lease == 0) {
+            rows_add(preload, STORE_ROW_LEASE, 0, UINT64_MAX, UINT32_MAX, false);
+        } else {
+            rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, keys_max, false);
+            rows_add(preload, STORE_ROW_LEASE, lease, lease, 1, false);
+        }
+    }
+}
+
 void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max)
 {
     preload->scan_keys_max = SCAN_KEYS + n_max;

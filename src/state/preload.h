@@ -28,10 +28,12 @@ struct preload {
 int preload_open(struct preload *preload, struct store *store);
 void preload_close(struct preload *preload);
 
-/* These two begin round 1. Only while preload_run is true. */
+/* These three begin round 1. Only while preload_run is true. */
 /* True: there is room for another entry. */
 bool preload_entry(struct preload *preload, const struct names *names, uint64_t index,
                    struct command_entry_view entry);
+/* For the row and the first keys of a lease, or with 0 for the rows of all leases. */
+void preload_leases(struct preload *preload, uint64_t lease, size_t keys_max);
 /* For lease_expiring. */
 void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max);
 

@@ -161,6 +161,9 @@ int state_leases(struct state *state, state_lease_visit visit, void *context);
 int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visit, void *context);
 /* The keys that end with the lease or that it holds. */
 int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit, void *context);
+/* Reads what the last two need for that many keys, or with 0 what state_leases needs. False: call it again after the
+ * engine's on_ready. */
+bool state_leases_preload(struct state *state, uint64_t lease, size_t keys_max);
 /* No key ends before that time. */
 uint64_t state_expires_first_ms(const struct state *state);
 /* Reads what state_expiring needs. False: call it again after the engine's on_ready. Lowers *until_ms to the

@@ -154,8 +154,10 @@ static size_t previous_add(struct hub *hub, const struct watch_event *event,
     if (!hub->has_previous) {
         return 0;
     }
-    hub->previous[hub->page.n] =
-        is_new || former->tombstone ? (struct watch_event){0} : event_of(former);
+    hub->previous[hub->page.n] = (struct watch_event){0};
+    if (!is_new && !former->tombstone) {
+        hub->previous[hub->page.n] = event_of(former);
+    }
     return hub->previous[hub->page.n].value_len;
 }
 

@@ -158,6 +158,10 @@ static bool leases_begin(struct replica *replica)
     if (leases->entries != NULL || !change_term_established(replica)) {
         return leases->entries != NULL;
     }
+    leases->is_reading = !state_leases_preload(replica->state, 0, 0);
+    if (leases->is_reading) {
+        return false;
+    }
     leases->first_ms = UINT64_MAX;
     leases->note_ms = leases->clock_ms + NOTE_FIRST_MS;
     leases->expiring = 0;
@@ -395,13 +399,44 @@ static void get_take(struct replica *replica, struct replica_operation *operatio
                                             : REPLICA_STOPPED);
 }
 
+static struct replica_operation *question_pop(struct leases *leases)
+{
+    struct replica_operation *operation = leases->questions;
+    leases->questions = (struct replica_operation *)operation->item.next;
+    return operation;
+}
+
+static void questions_answer(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+    while (leases->questions != NULL && leases->entries != NULL) {
+        const bool renews = leases->questions->type == REPLICA_LEASE_RENEW;
+        const uint64_t id = leases->questions->lease->id;
+        leases->is_reading = !renews && entry_lasting(leases, id) != NULL &&
+                             !state_leases_preload(replica->state, id, REPLICA_LEASE_KEYS_MAX + 1);
+        if (leases->is_reading) {
+            return;
+        }
+        (renews ? renew_take : get_take)(replica, question_pop(leases));
+    }
+}
+
+/* A renewal waits only for the table. */
 static void question_answer(struct replica *replica, struct replica_operation *operation)
 {
-    if (operation->type == REPLICA_LEASE_RENEW) {
+    struct leases *leases = &replica->leases;
+    if (operation->type == REPLICA_LEASE_RENEW && leases->entries != NULL) {
         renew_take(replica, operation);
-    } else {
-        get_take(replica, operation);
+        return;
     }
+    operation->item.next = NULL;
+    if (leases->questions == NULL) {
+        leases->questions = operation;
+    } else {
+        leases->last_question->item.next = &operation->item;
+    }
+    leases->last_question = operation;
+    questions_answer(replica);
 }
 
 static void question_confirmed(void *owner, int status, raft_index index)
@@ -409,7 +444,7 @@ static void question_confirmed(void *owner, int status, raft_index index)
     struct replica_operation *operation = owner;
     struct replica *replica = operation->replica_;
     (void)index;
-    if (status == 0 && leases_begin(replica)) {
+    if (status == 0 && (leases_begin(replica) || replica->leases.is_reading)) {
         question_answer(replica, operation);
     } else {
         queue_return(replica, operation, replica_not_leader_status(replica));
@@ -495,7 +530,10 @@ void leases_forget(struct replica *replica, int status)
     free(leases->entries);
     leases->entries = NULL;
     leases->n = leases->capacity = 0;
-    leases->is_preloading = false;
+    leases->is_preloading = leases->is_reading = false;
+    while (leases->questions != NULL) {
+        lease_return(replica, question_pop(leases), status);
+    }
     expiry_clock_stop(&leases->expiry_clock);
     renewals_return(replica, 0, status);
 }
@@ -510,6 +548,7 @@ void leases_turn(struct replica *replica)
     if (!leases_begin(replica)) {
         return;
     }
+    questions_answer(replica);
     if (leases->clock_ms >= leases->first_ms) {
         leases_end(replica);
     }

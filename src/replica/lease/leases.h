@@ -44,6 +44,9 @@ struct leases {
     uint64_t expiring;  /* Log index of the last COMMAND_EXPIRE */
     bool
         is_preloading; /* The next one waits for the SSD: call leases_turn when the engine is ready */
+    bool is_reading;   /* The same for the table, or for the first question */
+    /* Confirmed questions that wait for that, the oldest first, linked by item.next */
+    struct replica_operation *questions, *last_question;
     struct expiry_clock expiry_clock;
     /* Renewals that wait until a note is taken back, linked by item.next */
     struct replica_operation *renewing;

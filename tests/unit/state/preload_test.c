@@ -174,6 +174,18 @@ static void the_leader_finds_the_keys_that_have_ended(void **state)
     node_close(node);
 }
 
+static void the_leader_finds_the_keys_of_a_lease(void **state)
+{
+    struct node *node = node_evicted();
+    unsigned n = 0;
+    const long before = faults();
+    WAIT_UNTIL(state_leases_preload(node->state, LEASE, KEYS));
+    assert_int_equal(state_lease_keys(node->state, LEASE, count_key, &n), 0);
+    assert_in_range(faults() - before, 0, FAULTS_MAX);
+    assert_int_equal(n, KEYS);
+    node_close(node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +195,7 @@ int main(void)
         IN_FOLDER(registrations_find_their_rows),
         IN_FOLDER(a_node_that_goes_finds_the_rows_of_its_services),
         IN_FOLDER(the_leader_finds_the_keys_that_have_ended),
+        IN_FOLDER(the_leader_finds_the_keys_of_a_lease),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -81,6 +81,11 @@ uint64_t state_expires_first_ms(const struct state *state)
     return UINT64_MAX;
 }
 
+bool state_leases_preload(struct state *state, uint64_t lease, size_t keys_max)
+{
+    return true;
+}
+
 /* NOLINTNEXTLINE(readability-non-const-parameter): as state.h declares it */
 bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max)
 {
