@@ -2,6 +2,7 @@
  * registration, whose kind its first byte chooses. Whatever is registered, all answers are JSON. */
 #include "api/consul/naming/registration.h"
 #include "api/consul/naming/render.h"
+#include "front/options.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -16,6 +17,8 @@ static uint64_t timer_new(void *context)
 
 static void line_translate(struct form *form, const uint8_t *line, size_t n)
 {
+    /* The client "n" is not on this machine, so nothing asks for the replica. */
+    static const struct http_server_options options = {.check_networks = "10.0.0.0/8"};
     if (line[0] == 'm') {
         registration_of_maintenance(form, "n", "",
                                     h2o_strdup(form->pool, (const char *)line, n).base);
@@ -23,7 +26,7 @@ static void line_translate(struct form *form, const uint8_t *line, size_t n)
     }
     json_t *body = form_parse(form, h2o_iovec_init((const char *)line + 1, n - 1));
     if (line[0] == 'c') {
-        registration_of_check(form, body, "n");
+        registration_of_check(form, body, "n", &options);
     } else if (line[0] == '+') {
         registration_in_catalog(form, body);
     } else if (line[0] == '-') {
@@ -31,7 +34,7 @@ static void line_translate(struct form *form, const uint8_t *line, size_t n)
     } else if (line[0] == 'b') {
         registration_of_session(form, body, "n", "member", 1);
     } else {
-        registration_of_service(form, body, "n", line[0] % 2 == 0);
+        registration_of_service(form, body, "n", &options, line[0] % 2 == 0);
     }
 }
 
