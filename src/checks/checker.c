@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#define TURN_MS      50 /* Runs begin and time out in turns */
+#define TURN_MS      100 /* Runs begin and time out in turns */
 #define IDLE_TURN_MS 200
 #define SLOW_MS      1000 /* Of a run; also of its delay, and of a pause of this thread */
 #define MEMBERS_MS   500
@@ -296,10 +296,10 @@ static void run_begin(struct checker *checker, struct task *task)
 /* The next turn begins with the first task that has found no place. */
 static void runs_begin(struct checker *checker)
 {
-    const size_t first = checker->next;
+    const size_t first = checker->next < checker->n_tasks ? checker->next : 0;
     bool one_waits = false;
     for (size_t i = 0; i < checker->n_tasks; i++) {
-        const size_t at = (first + i) % checker->n_tasks;
+        const size_t at = first + i < checker->n_tasks ? first + i : first + i - checker->n_tasks;
         struct task *task = checker->tasks[at];
         if (task->is_busy || task->due_ms > checker->turned_ms) {
             continue;
@@ -372,11 +372,12 @@ static int socket_watch(CURL *transfer, curl_socket_t fd, int what, void *contex
                                           ((what & CURL_POLL_OUT) != 0 ? EPOLLOUT : 0),
                                 .data.fd = fd};
     (void)transfer;
-    (void)own;
     if (what == CURL_POLL_REMOVE) {
         epoll_ctl(checker->epoll, EPOLL_CTL_DEL, fd, NULL);
-    } else if (epoll_ctl(checker->epoll, EPOLL_CTL_ADD, fd, &event) != 0) {
+    } else if (own != NULL) {
         epoll_ctl(checker->epoll, EPOLL_CTL_MOD, fd, &event);
+    } else if (epoll_ctl(checker->epoll, EPOLL_CTL_ADD, fd, &event) == 0) {
+        curl_multi_assign(checker->transfers, fd, context); /* It becomes `own` */
     }
     return 0;
 }
