@@ -191,13 +191,21 @@ static void leaves_that_are_read_directly_serve_until_the_next_commit(void **sta
     /* LMDB takes freed pages again, so a later leaf may get the number of a copy. */
     for (uint64_t digest = 1; digest <= 60; digest++) {
         static char value[VALUE_BYTES];
-        const char *key = keys[digest / 20];
+        const char *key = keys[0];
         struct warm_write *write = begin(f);
         assert_int_equal(warm_put_inline(write, TIERS_SPACE_USER, key, strlen(key), &some_meta,
                                          digest, value, sizeof(value)),
                          0);
         assert_int_equal(warm_write_commit(write), 0);
         assert_int_equal(digest_of(read, key), digest);
+        if (digest % 20 == 0) {
+            struct warm_item item;
+            assert_int_equal(warm_read_begin(read), 0);
+            assert_int_equal(warm_get(read, TIERS_SPACE_USER, key, strlen(key), &item), 0);
+            warm_read_end(read);
+            pages[0] = (void *)(uintptr_t)item.value;
+            assert_true(warm_leaves_read(read, pages, 1));
+        }
     }
     warm_read_close(read);
 }
