@@ -196,14 +196,25 @@ static void a_follower_with_a_smaller_disk_is_back_once_keys_were_deleted(void *
 /* The follower that is left must not spend its reserve on puts: each delete needs its vote. */
 static void deletes_are_committed_by_a_full_follower_while_the_other_is_down(void **state)
 {
-    static const char *const flags[] = {"--disk-free-bytes-min=64MiB", "--election-timeout=1500ms",
-                                        "--heartbeat=50ms", NULL};
+    static const char *const flags[] = {"--disk-free-bytes-min=64MiB",
+                                        "--election-timeout=1500ms",
+                                        "--log-cache-bytes=8MiB",
+                                        "--log-retained-bytes=0",
+                                        "--transfer-bytes-per-second-max=1MiB",
+                                        "--heartbeat=50ms",
+                                        NULL};
     const size_t keys = 700;
 
     nodes_start(3, 2, flags);
     cluster_node_wait_ready(cluster, 2);
     cluster_node_stop(cluster, 1);
-    assert_int_equal(put_all(keys), WRITERS);
+    assert_true(put_all(keys) > 0);
+
+    /* Nor does a follower help that answers, but will lag for long. */
+    cluster_node_start(cluster, 1);
+    WAIT_UNTIL(http_says(cluster_address(cluster, 1), "/readyz", 503, "too far behind"));
+    assert_true(put_all(keys) > 0);
+    cluster_node_stop(cluster, 1);
     delete_all(keys);
     cluster_node_run(cluster, 1);
     nodes_stop(3);

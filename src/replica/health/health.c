@@ -318,6 +318,18 @@ static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_RE
     }
 }
 
+/* A voter that has lacked this entry for an election timeout is not waited for. */
+static raft_index index_overdue(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    if (replica_now_ms(replica) - health->commit_ms >= replica->options.election_timeout_ms) {
+        health->commit_ms = replica_now_ms(replica);
+        health->commit_before = health->commit_since;
+        health->commit_since = replica->driver.raft.commit_index;
+    }
+    return driver_newly_elected(&replica->driver) ? 0 : health->commit_before;
+}
+
 /* Finds why writes are refused. Empty: they are not refused. */
 static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
 {
@@ -338,7 +350,7 @@ static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_
         return;
     }
     char names[REPLICA_REFUSAL_BYTES / 2];
-    if (!majority_has_room(&replica->driver, 0)) {
+    if (!majority_has_room(&replica->driver, index_overdue(replica))) {
         short_voters_name(replica, names, sizeof(names));
         snprintf(ret_text, REPLICA_REFUSAL_BYTES,
                  "no majority of the nodes has disk space for writes: delete keys, or free disk "

@@ -22,6 +22,9 @@ struct health {
     uint64_t durable_index, looks_without_flush;
     uint64_t preload_progress, looks_without_preload;
     bool preload_hangs;
+    /* The commit index at the beginning of the last election timeout and of this one, and when this one began */
+    raft_index commit_before, commit_since;
+    uint64_t commit_ms;
     unsigned handovers;      /* Number of attempts since this leader became unhealthy */
     uint64_t handed_over_ms; /* When the last attempt began */
     raft_index lacks_behind; /* There is no room for the entries after this one; 0: there is */
