@@ -26,12 +26,14 @@
 #include <time.h>
 
 #define LIMIT_DEFAULT    100
+#define REPEATS_MAX      8
 #define VALUES_BYTES_MAX (4u << 20)
 
 /* The request's `own`. */
 struct asked {
     struct uri_query query;
     struct answer *answer;
+    unsigned repeats; /* Of the question to the history */
 };
 
 static struct asked *asked_of(const struct request *request)
@@ -279,7 +281,12 @@ static size_t limit_of(const struct uri_query *query)
     return query->limit != 0 ? query->limit : LIMIT_DEFAULT;
 }
 
-/* A later page may be empty: its versions may have left the history since the one before. */
+static void history_ask(struct request *request);
+
+/* A later page may be empty: its versions may have left the history since the one before.
+ *
+ * Unless the engine's version is older than the history, the key may have changed since the history answered. Then
+ * neither has the versions in between, so the history is asked again. */
 static void record_replied(struct request *request, int status, const struct tiers_record *record)
 {
     const struct uri_query *query = &asked_of(request)->query;
@@ -292,6 +299,10 @@ static void record_replied(struct request *request, int status, const struct tie
 
     if (status != 0 && status != TIERS_NOT_FOUND) {
         value_answer_error(request_take(request), loop, status);
+    } else if ((status != 0 || revision >= answer->found.oldest) &&
+               asked_of(request)->repeats++ < (is_listed ? REPEATS_MAX : 1)) {
+        history_versions_free(&answer->found);
+        history_ask(request);
     } else if (status != 0 && query->before == 0 && answer->found.n == 0) {
         not_found(request);
     } else if (is_listed && !present_add(answer, record, limit_of(query))) {

@@ -126,6 +126,31 @@ static void the_engine_has_the_version_from_before_the_history(void **state)
     http_free(&head);
 }
 
+/* The first answer is from before the key's last two changes. */
+static void find_late(struct replica_history *history)
+{
+    const bool is_first = asked.n_max == 0;
+
+    asked = *history;
+    history->versions.oldest = 1;
+    for (uint64_t revision = 2; revision > 0 && !is_first; revision--) {
+        version_add(&history->versions, (struct history_version){.revision = revision}, "v", 1);
+    }
+}
+
+static void changes_during_the_request_are_all_listed(void **state)
+{
+    struct fixture *f = start_with(state, find_late);
+
+    asked.n_max = 0;
+    expect_status(f, "PUT", "/key/a", "v", 200); /* Sends it twice */
+    expect_text(f, "/history/a",
+                "{\"key\":\"a\",\"versions\":[{\"revision\":2,\"value\":\"v\"},"
+                "{\"revision\":1,\"value\":\"v\"}],\"oldest\":1}\n");
+    asked.n_max = 0; /* The engine's answer for a key that was just deleted */
+    expect_status(f, "GET", "/history/b", NULL, 200);
+}
+
 static void an_unknown_key_is_not_found_since_the_history_began(void **state)
 {
     struct fixture *f = start_with(state, find_nothing);
@@ -332,6 +357,7 @@ int main(void)
         TEST(a_key_that_is_no_text_is_answered_in_base64),
         TEST(the_next_page_begins_where_this_one_ends),
         TEST(the_engine_has_the_version_from_before_the_history),
+        TEST(changes_during_the_request_are_all_listed),
         TEST(an_unknown_key_is_not_found_since_the_history_began),
         TEST(head_tells_the_length_alone),
         TEST(wrong_requests_are_refused_as_elsewhere),
