@@ -57,6 +57,7 @@ struct state {
     uint64_t leases_id;         /* For which it was begun, if it has ranges */
     struct preload expiring;    /* For state_expiring */
     uint64_t expiring_until_ms; /* The time for which it was begun; 0: it was not */
+    struct preload readers[STATE_READERS];
 };
 
 /* ---- Open and close ---- */
@@ -109,6 +110,9 @@ int state_open(struct tiers *tiers, struct state **ret_state)
     error = error == 0 ? preload_open(&state->preload, &state->store) : error;
     error = error == 0 ? preload_open(&state->leases, &state->store) : error;
     error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
+    for (size_t i = 0; i < STATE_READERS && error == 0; i++) {
+        error = preload_open(&state->readers[i], &state->store);
+    }
     error = error == 0 ? requests_load(&state->requests, &state->store) : error;
     error = error == 0 ? access_open(&state->access, &state->store) : error;
     if (error == 0) {
@@ -127,6 +131,9 @@ void state_close(struct state *state)
     preload_close(&state->preload);
     preload_close(&state->leases);
     preload_close(&state->expiring);
+    for (size_t i = 0; i < STATE_READERS; i++) {
+        preload_close(&state->readers[i]);
+    }
     effects_free(&state->effects);
     access_close(&state->access);
     names_close(&state->names);
@@ -501,9 +508,30 @@ bool state_preload_entry(struct state *state, uint64_t index, const void *entry,
 
 uint64_t state_preload_progress(const struct state *state)
 {
-    return tiers_preload_progress(state->preload.engine) +
-           tiers_preload_progress(state->leases.engine) +
-           tiers_preload_progress(state->expiring.engine);
+    uint64_t progress = tiers_preload_progress(state->preload.engine) +
+                        tiers_preload_progress(state->leases.engine) +
+                        tiers_preload_progress(state->expiring.engine);
+    for (size_t i = 0; i < STATE_READERS; i++) {
+        progress += tiers_preload_progress(state->readers[i].engine);
+    }
+    return progress;
+}
+
+bool state_ranges_preload(struct state *state, enum state_reader reader,
+                          void (*announce)(void *context, struct tiers_preload *preload),
+                          void *context)
+{
+    struct preload *preload = &state->readers[reader];
+    /* The first time, the engine may only find out that pages are missing. */
+    for (int i = 0; i < 2 && !preload->has_ranges; i++) {
+        preload->has_ranges = tiers_preload_is_needed(preload->engine);
+        announce(context, preload->engine);
+    }
+    if (!preload_run(preload)) {
+        return false;
+    }
+    preload_clear(preload);
+    return true;
 }
 
 static void group_end(struct state *state, uint64_t index)

@@ -18,13 +18,21 @@ int session_orphan_add(struct store *store, uint64_t lease, const void *key, siz
     return store_row_put(store, row, sizeof(row), key, key_len);
 }
 
+static const unsigned char orphans_first[STORE_ROW_KEY_BYTES] = {STORE_ROW_ORPHAN};
+static const unsigned char orphans_end[] = {STORE_ROW_ORPHAN + 1};
+
 int session_orphan_rows(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
                         int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
-    static const unsigned char first[STORE_ROW_KEY_BYTES] = {STORE_ROW_ORPHAN};
-    static const unsigned char end[] = {STORE_ROW_ORPHAN + 1};
-    return tiers_scan(tiers, TIERS_SPACE_SYSTEM, from != NULL ? from : first, sizeof(first), end,
-                      sizeof(end), visit, context);
+    return tiers_scan(tiers, TIERS_SPACE_SYSTEM, from != NULL ? from : orphans_first,
+                      sizeof(orphans_first), orphans_end, sizeof(orphans_end), visit, context);
+}
+
+void session_orphan_rows_announce(struct tiers_preload *preload,
+                                  const unsigned char from[STORE_ROW_KEY_BYTES], uint32_t rows_max)
+{
+    (void)tiers_preload_range(preload, TIERS_SPACE_SYSTEM, from != NULL ? from : orphans_first,
+                              sizeof(orphans_first), orphans_end, sizeof(orphans_end), rows_max);
 }
 
 static int row_stop(void *context, const struct tiers_row *row)

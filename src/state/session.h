@@ -22,6 +22,8 @@ int session_has_orphans(const struct store *store, uint64_t lease, bool *ret_has
 /* Calls `visit` for the rows of orphans from that row on, as tiers_scan does. NULL: from the first. */
 int session_orphan_rows(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
                         int (*visit)(void *context, const struct tiers_row *row), void *context);
+void session_orphan_rows_announce(struct tiers_preload *preload,
+                                  const unsigned char from[STORE_ROW_KEY_BYTES], uint32_t rows_max);
 
 int session_delay_begin(struct store *store, const void *key, size_t key_len, uint64_t delay_ms);
 int session_is_delayed(const struct store *store, const void *key, size_t key_len,

@@ -120,6 +120,13 @@ uint64_t state_preloaded(const struct state *state);
 bool state_preload_entry(struct state *state, uint64_t index, const void *entry, size_t bytes);
 uint64_t state_preload_progress(const struct state *state);
 
+/* For those who read the engine on the Raft loop themselves. `announce` names their ranges, as in tiers/preload.h.
+ * True: these are in memory. False: call it again later. */
+enum state_reader { STATE_READER_LOCKS, STATE_READER_ORPHANS, STATE_READERS };
+bool state_ranges_preload(struct state *state, enum state_reader reader,
+                          void (*announce)(void *context, struct tiers_preload *preload),
+                          void *context);
+
 /* Raft loop. Ends the last entry's effects before the next entry does, and frees their memory. */
 void state_effects_release(struct state *state);
 

@@ -122,7 +122,8 @@ static struct lock_queue **queue_settle(struct lock_queue **place)
 
 /* ---- Trying again ---- */
 
-/* Whether the lock is free now. Notes who holds it. */
+/* Whether the lock is free now. Notes who holds it. The key must be in memory: an entry has just named it or its
+ * holder, or it was preloaded. */
 static bool lock_is_free(struct replica *replica, struct lock_queue *queue)
 {
     struct tiers_meta meta;
@@ -261,12 +262,25 @@ static struct lock_queue **check(struct replica *replica, struct lock_queue **pl
     return queue_try(replica, place);
 }
 
+static void keys_announce(void *context, struct tiers_preload *preload)
+{
+    const struct locks *locks = context;
+    for (size_t i = 0; i < LOCKS_BUCKETS && locks->n > 0; i++) {
+        for (const struct lock_queue *queue = locks->buckets[i]; queue != NULL;
+             queue = queue->next) {
+            (void)tiers_preload_range(preload, TIERS_SPACE_USER, queue->key, queue->key_len, NULL,
+                                      0, 1);
+        }
+    }
+}
+
 void locks_turn(struct replica *replica)
 {
     struct locks *locks = &replica->locks;
     uint64_t now = replica_now_ms(replica);
     queues_each(replica, waits_end, now);
-    if (now >= locks->check_ms) {
+    if (now >= locks->check_ms &&
+        state_ranges_preload(replica->state, STATE_READER_LOCKS, keys_announce, locks)) {
         locks->check_ms = now + CHECK_EVERY_MS;
         queues_each(replica, check, now);
     }

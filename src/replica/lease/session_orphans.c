@@ -4,6 +4,7 @@
 
 #include "replica/replica_private.h"
 
+#include "command/codec.h"
 #include "state/session.h"
 
 #include <assert.h>
@@ -59,15 +60,13 @@ static void key_read(struct tiers_read *read, int status, const struct tiers_rec
 {
     struct replica *replica = read->owner;
     const struct orphan *orphan = (const struct orphan *)read;
-    struct tiers_meta meta;
     assert(replica->orphans.work->n_reading > 0);
     replica->orphans.work->n_reading--;
     if (status != 0) {
         return;
     }
-    if (change_term_established(replica) &&
-        tiers_lookup_meta(replica->tiers, TIERS_SPACE_SYSTEM, orphan->row, sizeof(orphan->row),
-                          &meta) == 0) {
+    if (change_term_established(replica) && record->has_claims &&
+        tiers_record_claims(record)->holder == command_id_decode(orphan->row + 1)) {
         key_propose(replica, record);
     }
     tiers_record_release(record);
@@ -111,10 +110,18 @@ static void batch_read(struct replica *replica, struct session_orphans_work *wor
     }
 }
 
-/* `from` NULL: a pass begins. */
-static void batch_begin(struct replica *replica, const unsigned char *from)
+static void rows_announce(void *from, struct tiers_preload *preload)
+{
+    session_orphan_rows_announce(preload, from, BATCH_KEYS_MAX + 1);
+}
+
+/* `from` NULL: a pass begins. Does nothing until the rows are in memory. */
+static void batch_begin(struct replica *replica, unsigned char *from)
 {
     struct session_orphans *orphans = &replica->orphans;
+    if (!state_ranges_preload(replica->state, STATE_READER_ORPHANS, rows_announce, from)) {
+        return;
+    }
     int found = session_orphan_rows(replica->tiers, from, orphan_add, orphans);
     struct session_orphans_work *work = orphans->work;
     bool has_keys = work != NULL && work->n > 0;
