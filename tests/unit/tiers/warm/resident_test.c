@@ -1,6 +1,7 @@
 /* Whether a look-up would wait for the disk: what is told of pages that are not in memory, and of
  * pages that are. */
 #include "lib/test.h"
+#include "warm/private.h"
 
 #include "fixture.h"
 
@@ -187,6 +188,20 @@ static void leaves_that_are_read_directly_serve_until_the_next_commit(void **sta
         assert_int_equal(mincore(pages[i], 1, &is_cached), 0);
         assert_int_equal(is_cached & 1, 0);
     }
+
+    /* Reads that end short, or cannot begin, leave the keys to LMDB. The buffers still hold other leaves. */
+    const int direct_fd = atomic_load(&f->warm->direct_fd), saved_fd = dup(direct_fd);
+    for (int fails = 0; fails < 2; fails++) {
+        const int fd = fails ? open("/dev/null", O_WRONLY) : memfd_create("empty", 0);
+        assert_int_equal(dup2(fd, direct_fd), direct_fd);
+        close(fd);
+        assert_int_equal(warm_leaves_read(read, pages + 1, n - 1), !fails);
+        for (size_t i = 0; i < n; i++) {
+            assert_int_equal(digest_of(read, keys[i]), 77);
+        }
+    }
+    assert_int_equal(dup2(saved_fd, direct_fd), direct_fd);
+    close(saved_fd);
 
     /* LMDB takes freed pages again, so a later leaf may get the number of a copy. */
     for (uint64_t digest = 1; digest <= 60; digest++) {
