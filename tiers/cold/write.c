@@ -54,13 +54,7 @@ int cold_write_open(struct cold *cold, char *error_text, size_t error_text_size)
         cold->buffers[i].cold = cold;
         cold->buffers[i].bytes = cold->memory + i * COLD_BUFFER_BYTES;
     }
-    int status =
-        uring_open(cold->threads, RING_DEPTH, -1, &cold->ring, error_text, error_text_size);
-    if (status == 0) {
-        (void)uring_memory_register(cold->ring, cold->memory,
-                                    (size_t)COLD_BUFFERS_KEPT * COLD_BUFFER_BYTES);
-    }
-    return status;
+    return uring_open(cold->threads, RING_DEPTH, -1, &cold->ring, error_text, error_text_size);
 }
 
 void cold_write_close(struct cold *cold)
