@@ -201,7 +201,7 @@ static void txn_make(struct txn_client *client)
     client->repeats = below(client, 2) == 0;
     if (client->repeats) {
         struct command_op *id = op_add(client, COMMAND_OP_REQUEST);
-        id->key_len = (size_t)snprintf(client->texts[0][0], TEXT_BYTES, "%016llu",
+        id->key_len = (size_t)snprintf(client->texts[0][0], TEXT_BYTES, "%-16llu",
                                        (unsigned long long)client->serial);
     }
     struct command_op *author = op_add(client, COMMAND_OP_AUTHOR);

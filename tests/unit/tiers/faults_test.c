@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "mover/compact.h"
 
+#include <fcntl.h>
 #include <limits.h>
 
 /* One process runs on after a failure, so that a run is longer than one that is killed. */
@@ -43,9 +44,18 @@ static bool must_go_on(const struct scenario *scenario)
            (plan.error == EINTR || !meta_page);
 }
 
+/* After an EIO the warm tier allocates a large file to look for a quota, which takes a third of a point's time. A file
+ * system that cannot allocate leads to the same verdict. The cases under "A quota" test that probe. */
+static int probe_unsupported(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_ALLOCATE && op->flags == FALLOC_FL_KEEP_SIZE ? EOPNOTSUPP : 0;
+}
+
 static void child(struct scenario *scenario, enum scenario_kind kind)
 {
+    static const struct file_faults no_probe = {.before = probe_unsupported};
     struct tiers_position position;
+    file_faults_set(&no_probe);
     arm(scenario);
     int error = scenario_open(scenario);
     if (error != 0) {
