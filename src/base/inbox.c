@@ -89,21 +89,30 @@ static struct inbox_item *reversed(struct inbox_item *item)
     return before;
 }
 
-void inbox_put_chain(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last)
+/* True: the stack was empty. Afterwards the consumer owns the items. */
+static bool push(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last)
 {
-    producer_enter(inbox);
     last->next = NULL;
     struct inbox_item *newest = reversed(first);
     struct inbox_item *before = atomic_load_explicit(&inbox->newest, memory_order_relaxed);
     do {
         first->next = before;
-    } while (!atomic_compare_exchange_weak_explicit(&inbox->newest, &before, newest,
-                                                    memory_order_release, memory_order_relaxed));
-    /* From here on the consumer owns the items. */
-    if (before == NULL) {
+    } while (!atomic_compare_exchange_weak(&inbox->newest, &before, newest));
+    return before == NULL;
+}
+
+void inbox_put_chain(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last)
+{
+    producer_enter(inbox);
+    if (push(inbox, first, last)) {
         signal_consumer(inbox);
     }
     producer_leave(inbox);
+}
+
+bool inbox_put_quietly(struct inbox *inbox, struct inbox_item *item)
+{
+    return push(inbox, item, item);
 }
 
 void inbox_wake(struct inbox *inbox)

@@ -27,6 +27,9 @@ void inbox_free(struct inbox *inbox);
 /* Any thread. Puts items that are linked by `next` from `first` to `last`; for one item both are the
  * same. Wakes the consumer at most once. */
 void inbox_put_chain(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last);
+/* Any thread. Puts an item and wakes nobody. True: the queue was empty. Later puts then wake nobody either, until
+ * the consumer has taken it. */
+bool inbox_put_quietly(struct inbox *inbox, struct inbox_item *item);
 /* Any thread. Wakes the consumer without an item. */
 void inbox_wake(struct inbox *inbox);
 

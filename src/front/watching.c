@@ -146,7 +146,8 @@ void watching_turn(struct loop *loop)
     struct watching *watching = loop->watching;
     uint64_t now = clock_now_ms();
 
-    if (watching->woken) {
+    if (watching->woken ||
+        feed_has_entries(loop->server->options.feed, (size_t)(loop - loop->server->loops))) {
         inboxes_take(watching, watching->has_replies);
     }
     leader_check(watching);
@@ -192,9 +193,13 @@ static void on_readable(h2o_socket_t *socket, const char *error)
 int watching_open(struct loop *loop)
 {
     struct watching *watching = calloc(1, sizeof(*watching));
-    const struct hub_options options = {
-        .begin = hub_begins, .read = hub_reads, .context = watching, .admit = hub_admits};
     size_t port = (size_t)(loop - loop->server->loops);
+    const struct hub_options options = {.begin = hub_begins,
+                                        .read = hub_reads,
+                                        .context = watching,
+                                        .admit = hub_admits,
+                                        .interest =
+                                            feed_interest(loop->server->options.feed, port)};
 
     loop->watching = watching;
     if (watching == NULL) {

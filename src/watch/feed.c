@@ -11,6 +11,9 @@
 /* Waiting for one loop. Beyond either, entries are dropped. */
 #define WAITING_BYTES_MAX (16u << 20)
 #define WAITING_MAX       4096
+/* Beyond either, a loop is woken for entries that are of no interest to it. */
+#define QUIET_BYTES_MAX   (256u << 10)
+#define QUIET_RECORDS_MAX 64
 
 /* An entry on its way to one port. */
 struct delivery {
@@ -23,6 +26,9 @@ struct port {
     _Atomic size_t n, bytes;
     _Atomic uint64_t lost;
     _Atomic bool is_paused;
+    size_t
+        n_quiet; /* Records that have come since the loop was woken or had none. Only the Raft loop uses it */
+    struct interest interest;
     bool has_taken;          /* The last look into the inbox found entries. Only the loop uses it */
     struct inbox_item *next; /* Taken from the inbox. Only the loop uses it */
 };
@@ -248,13 +254,33 @@ static bool port_has_room(const struct port *port)
            atomic_load_explicit(&port->bytes, memory_order_relaxed) < WAITING_BYTES_MAX;
 }
 
+static bool port_wants(const struct port *port, const struct changes *changes)
+{
+    bool wants = port->n_quiet > QUIET_RECORDS_MAX ||
+                 atomic_load_explicit(&port->bytes, memory_order_relaxed) > QUIET_BYTES_MAX;
+    for (size_t i = 0; i < changes->n && !wants; i++) {
+        wants = interest_may_cover(&port->interest, tiers_record_key(changes->records[i]),
+                                   changes->records[i]->key_len);
+    }
+    return wants;
+}
+
+/* The interest is read after the put. So a loop that adds a range and then looks for entries misses none. */
 static void port_put(struct port *port, struct delivery *delivery, struct changes *changes)
 {
     delivery->changes = changes;
     changes_retain(changes);
     atomic_fetch_add_explicit(&port->n, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&port->bytes, changes->bytes, memory_order_relaxed);
-    inbox_put_chain(port->inbox, &delivery->item, &delivery->item);
+    const bool was_empty = inbox_put_quietly(port->inbox, &delivery->item);
+    if (!was_empty && port->n_quiet == 0) {
+        return; /* It was woken for the one before */
+    }
+    port->n_quiet = (was_empty ? 0 : port->n_quiet) + (changes->n > 0 ? changes->n : 1);
+    if (port_wants(port, changes)) {
+        port->n_quiet = 0;
+        inbox_wake(port->inbox);
+    }
 }
 
 void feed_begin(struct feed *feed)
@@ -306,6 +332,16 @@ size_t feed_backlog_bytes(const struct feed *feed)
 void feed_pause(struct feed *feed, size_t port, bool is_paused)
 {
     atomic_store(&feed->ports[port].is_paused, is_paused);
+}
+
+struct interest *feed_interest(struct feed *feed, size_t port)
+{
+    return &feed->ports[port].interest;
+}
+
+bool feed_has_entries(const struct feed *feed, size_t port)
+{
+    return !inbox_is_empty(feed->ports[port].inbox);
 }
 
 int feed_fd(const struct feed *feed, size_t port)

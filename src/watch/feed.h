@@ -7,7 +7,7 @@
 #define TIERKV_WATCH_FEED_H
 
 #include "tiers/tiers.h"
-#include "watch/ranges.h"
+#include "watch/interest.h"
 
 #include <stdatomic.h>
 
@@ -46,8 +46,12 @@ size_t feed_backlog_bytes(const struct feed *feed);
 
 /* A loop without watchers need not be woken. It later sees a gap. */
 void feed_pause(struct feed *feed, size_t port, bool is_paused);
-/* Readable when there is something to take. */
+/* The ranges for which the loop wants to be woken. It keeps this up to date. */
+struct interest *feed_interest(struct feed *feed, size_t port);
+/* Readable when an entry has come that may be of interest, or when many others have. */
 int feed_fd(const struct feed *feed, size_t port);
+/* Whether entries have come, which need not have woken the loop. It asks in each round. */
+bool feed_has_entries(const struct feed *feed, size_t port);
 /* The next entry, with a reference. NULL: there is none, and *ret_lost is the revision up to which
  * some may have been dropped. */
 struct changes *feed_take(struct feed *feed, size_t port, uint64_t *ret_lost);

@@ -237,6 +237,9 @@ static struct subject *subject_get(struct hub *hub, const struct range_keys *key
     }
     hub->subjects = subject;
     ranges_add(&hub->ranges, &subject->range);
+    if (hub->options.interest != NULL) {
+        interest_change(hub->options.interest, &subject->range.keys, true);
+    }
     return subject;
 }
 
@@ -246,6 +249,9 @@ static void subject_free(struct hub *hub, struct subject *subject)
         hub->page_subject = NULL; /* Another one may get its address */
     }
     ranges_remove(&hub->ranges, &subject->range);
+    if (hub->options.interest != NULL) {
+        interest_change(hub->options.interest, &subject->range.keys, false);
+    }
     *subject->link = subject->next;
     if (subject->next != NULL) {
         subject->next->link = subject->link;

@@ -100,6 +100,7 @@ struct hub_options {
     /* Whether a large page may take so much memory until the end of hub_run(). If not, its watchers wait. NULL: it
      * always may. */
     bool (*admit)(void *context, size_t bytes);
+    struct interest *interest; /* Gets the ranges that are watched. May be NULL */
 };
 
 struct hub *hub_new(const struct hub_options *options); /* NULL: out of memory */

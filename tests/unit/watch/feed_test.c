@@ -2,6 +2,7 @@
 #include "lib/test.h"
 
 #include "base/record.h"
+#include "lib/random.h"
 #include "watch/feed.h"
 
 #include <poll.h>
@@ -48,6 +49,9 @@ static void every_port_gets_the_changes_in_the_order_of_their_operations(void **
     const struct tiers_record *records[] = {record_of("b", 5), record_of("c", 6),
                                             record_of("a", 6), record_of("b", 6),
                                             record_of("a", 6), record_of("a", 7)};
+    for (size_t port = 0; port < PORTS; port++) {
+        interest_change(feed_interest(feed, port), &(struct range_keys){0}, true);
+    }
     feed_begin(feed);
     feed_put(feed, records, 6, 8, NULL, 0);
     put_one(feed, "x", 12);
@@ -143,9 +147,64 @@ static void a_port_that_takes_nothing_loses_changes_and_hears_of_it(void **state
     feed_free(feed);
 }
 
+static bool is_woken(struct feed *feed, size_t port)
+{
+    struct pollfd readable = {.fd = feed_fd(feed, port), .events = POLLIN};
+    return poll(&readable, 1, 0) == 1;
+}
+
+static void a_loop_is_woken_for_its_keys_or_for_many_others(void **state)
+{
+    struct feed *feed = feed_new(2);
+    const struct range_keys pods = {(const void *)"/registry/pods/",
+                                    (const void *)"/registry/pods0", 15, 15};
+    uint64_t revision = 2;
+    interest_change(feed_interest(feed, 0), &pods, true);
+    put_one(feed, "/registry/leases/a", 1);
+    assert_true(feed_has_entries(feed, 0) && !is_woken(feed, 0));
+    put_one(feed, "/registry/pods/a", 2);
+    assert_true(is_woken(feed, 0) && !is_woken(feed, 1));
+    expect_changes(feed, 0, 0, 1, "/registry/leases/a1 ");
+    expect_changes(feed, 0, 1, 2, "/registry/pods/a2 ");
+    interest_change(feed_interest(feed, 0), &pods, false);
+    while (!is_woken(feed, 1)) {
+        assert_false(is_woken(feed, 0));
+        assert_in_range(++revision, 0, 100);
+        put_one(feed, "/registry/pods/a", revision);
+    }
+    feed_free(feed);
+}
+
+static void the_interest_covers_each_key_of_a_range(void **state)
+{
+    static struct interest interest;
+    struct random random = random_new();
+    size_t n_covered = 0;
+    for (int round = 0; round < 20000; round++) {
+        unsigned char texts[3][40] = {0};
+        size_t lens[3];
+        for (size_t i = 0; i < 3; i++) {
+            lens[i] = random_below(&random, sizeof(texts[i]) + 1);
+            texts[i][random_below(&random, sizeof(texts[i]))] =
+                (unsigned char)random_below(&random, 256);
+        }
+        const struct range_keys keys = {texts[0], texts[1], lens[0], lens[1]};
+        interest_change(&interest, &keys, true);
+        if (range_contains(&keys, texts[2], lens[2])) {
+            assert_true(interest_may_cover(&interest, texts[2], lens[2]));
+            n_covered++;
+        }
+        interest_change(&interest, &keys, false);
+        assert_false(interest_may_cover(&interest, texts[2], lens[2]));
+    }
+    assert_true(n_covered > 1000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_loop_is_woken_for_its_keys_or_for_many_others),
+        cmocka_unit_test(the_interest_covers_each_key_of_a_range),
         cmocka_unit_test(every_port_gets_the_changes_in_the_order_of_their_operations),
         cmocka_unit_test(after_a_pause_nobody_knows_what_came_before),
         cmocka_unit_test(a_change_knows_the_version_before_it_as_far_as_that_was_told),
