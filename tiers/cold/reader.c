@@ -66,6 +66,7 @@ struct cold_reader {
     uint64_t waits_since_ms; /* The last completion, or the first fetch after a rest */
     struct cold_read_queue queue;
     struct cold_request *requests_free;
+    size_t n_requests_made;
     /* One more than the limit: `done` may submit while its own request still holds its place. */
     struct cold_request requests[];
 };
@@ -101,17 +102,11 @@ static int fetches_make(struct cold_reader *reader, uint32_t depth)
 int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_reader)
 {
     size_t n = (size_t)cold->read_depth + cold->read_queue;
-    struct cold_reader *reader = calloc(1, sizeof(*reader) + (n + 1) * sizeof(*reader->requests));
+    struct cold_reader *reader = malloc(sizeof(*reader) + (n + 1) * sizeof(*reader->requests));
     if (reader == NULL) {
         return TIERS_NO_MEMORY;
     }
-    reader->cold = cold;
-    reader->n_requests_max = n;
-    for (size_t i = 0; i <= n; i++) {
-        reader->requests[i].reader = reader;
-        reader->requests[i].next = reader->requests_free;
-        reader->requests_free = &reader->requests[i];
-    }
+    *reader = (struct cold_reader){.cold = cold, .n_requests_max = n};
     reader->codec = cold_codec_new();
     int status = reader->codec == NULL ? TIERS_NO_MEMORY : 0;
     if (status == 0) {
@@ -130,10 +125,20 @@ int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_r
         cold_reader_free(reader);
         return status;
     }
-    (void)uring_memory_register(reader->ring, reader->memory,
-                                (size_t)cold->read_depth * FETCH_BYTES);
     *ret_reader = reader;
     return 0;
+}
+
+/* Many readers never need the cold tier. So requests and buffers take memory only once they are used. */
+static void request_make(struct cold_reader *reader)
+{
+    assert(reader->n_requests_made <= reader->n_requests_max);
+    if (reader->n_requests_made == 0) {
+        (void)uring_memory_register(reader->ring, reader->memory,
+                                    (size_t)reader->cold->read_depth * FETCH_BYTES);
+    }
+    reader->requests_free = &reader->requests[reader->n_requests_made++];
+    *reader->requests_free = (struct cold_request){.reader = reader};
 }
 
 static void request_finish(struct cold_request *request, int status, const struct cold_item *item);
@@ -439,6 +444,9 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
         return status;
     }
 
+    if (reader->requests_free == NULL) {
+        request_make(reader);
+    }
     struct cold_request *request = reader->requests_free;
     assert(request != NULL && request->bytes == NULL);
     status = TIERS_CORRUPT;
