@@ -22,6 +22,23 @@ static const char *const flags[] = {"--hot-bytes=1MiB", "--flush-interval=50ms",
 
 static struct cluster *cluster;
 static struct tierkv_client *client;
+static unsigned n_reads;
+
+/* Every second read falls on few keys, the others go round all. */
+static void keys_read(unsigned n)
+{
+    for (; n > 0; n--, n_reads++) {
+        char key[16];
+        void *read = NULL;
+        size_t read_len = 0;
+        int key_len = snprintf(key, sizeof(key), "key%05u",
+                               n_reads % 2 ? n_reads % N_OFTEN : n_reads * 7 % N_KEYS);
+        assert_int_equal(
+            tierkv_get(client, key, (size_t)key_len, TIERKV_LEVEL_DEFAULT, &read, &read_len, NULL),
+            0);
+        free(read);
+    }
+}
 
 static int open_cluster(void **state)
 {
@@ -38,16 +55,7 @@ static int open_cluster(void **state)
         int key_len = snprintf(key, sizeof(key), "key%05u", i);
         assert_int_equal(tierkv_put(client, key, (size_t)key_len, value, sizeof(value), NULL), 0);
     }
-    /* Every second read falls on few keys, the others go round all. */
-    for (unsigned i = 0; i < N_READS; i++) {
-        void *read = NULL;
-        size_t read_len = 0;
-        int key_len = snprintf(key, sizeof(key), "key%05u", i % 2 ? i % N_OFTEN : i * 7 % N_KEYS);
-        assert_int_equal(
-            tierkv_get(client, key, (size_t)key_len, TIERKV_LEVEL_DEFAULT, &read, &read_len, NULL),
-            0);
-        free(read);
-    }
+    keys_read(N_READS);
     return 0;
 }
 
@@ -93,7 +101,8 @@ static double number(const json_t *object, const char *path)
     return json_number_value(object);
 }
 
-/* Waits until the curve knows of so many reads that they are like all of them. */
+/* Waits until the curve knows of so many reads that they are like all of them. The load goes on: the profiler
+ * has the lowest priority, and its samples are dropped or fade if it comes late. */
 static json_t *wait_for_curve(void)
 {
     uint64_t until_ms = clock_now_ms() + WAIT_MS_MAX;
@@ -107,7 +116,7 @@ static json_t *wait_for_curve(void)
         }
         json_decref(curve);
         assert_true(clock_now_ms() < until_ms);
-        test_sleep_ms(50);
+        keys_read(READS_KNOWN);
     }
 }
 
@@ -213,7 +222,7 @@ static void metrics_count_samples_and_switches(void **state)
         const char *latencies = strstr(answer.body, name);
         assert_non_null(latencies);
         /* One in 17 is measured and counts in full; half or so were answered by each. */
-        assert_in_range(strtod(latencies + strlen(name), NULL), N_READS / 20, N_READS);
+        assert_in_range(strtod(latencies + strlen(name), NULL), N_READS / 20, n_reads);
     }
     /* The controller's decisions, by their reasons. */
     assert_non_null(strstr(answer.body, "\ntierkv_tiers_windows_cold_share_high_total "));
