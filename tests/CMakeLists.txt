@@ -276,6 +276,10 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=pthread_cond_wait,--wrap=pthread_cond_timedwait
                     LINKER:--wrap=nanosleep,--wrap=log_write
                     LINKER:--wrap=log_open,--wrap=log_close,--wrap=log_trim)
+# Records are charged by the size of their blocks. With glibc that depends on earlier stories of the process.
+if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
+  target_link_libraries(simulation_of_nodes PUBLIC PkgConfig::TIERKV_JEMALLOC)
+endif()
 add_executable(sim sim/sim_main.c)
 target_link_libraries(sim PRIVATE simulation_of_nodes)
 # Sanitizers take their time; so many seeds reach everything that is counted.

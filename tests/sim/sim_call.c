@@ -177,7 +177,8 @@ static void submit(struct sim_call *run, struct replica_operation *operation)
 
 static void replies_take(struct sim_calls *calls)
 {
-    for (struct inbox_item *item = inbox_take(calls->inbox); item != NULL;) {
+    for (struct inbox_item *item = inbox_is_empty(calls->inbox) ? NULL : inbox_take(calls->inbox);
+         item != NULL;) {
         struct replica_operation *operation = (struct replica_operation *)item;
         struct sim_call *run = operation->owner;
         item = item->next;

@@ -243,7 +243,7 @@ static void operation_returned(struct sim_client *client, struct replica_operati
 
 void sim_clients_collect(struct sim_clients *clients)
 {
-    struct inbox_item *item = inbox_take(clients->inbox);
+    struct inbox_item *item = inbox_is_empty(clients->inbox) ? NULL : inbox_take(clients->inbox);
 
     while (item != NULL) {
         struct replica_operation *operation = (struct replica_operation *)item;

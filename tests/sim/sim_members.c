@@ -68,7 +68,7 @@ struct sim_members *sim_members_new(struct sim_world *world)
 
 static void collect(struct sim_members *members)
 {
-    struct inbox_item *item = inbox_take(members->reply);
+    struct inbox_item *item = inbox_is_empty(members->reply) ? NULL : inbox_take(members->reply);
 
     while (item != NULL) {
         struct replica_operation *operation = (struct replica_operation *)item;

@@ -374,7 +374,7 @@ static void operation_returned(struct txn_client *client, const struct replica_o
 
 static void returned_take(struct sim_txns *txns)
 {
-    struct inbox_item *item = inbox_take(txns->inbox);
+    struct inbox_item *item = inbox_is_empty(txns->inbox) ? NULL : inbox_take(txns->inbox);
     while (item != NULL) {
         struct replica_operation *operation = (struct replica_operation *)item;
         struct txn_client *client = operation->owner;

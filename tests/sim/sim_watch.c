@@ -310,7 +310,7 @@ static void readings_turn(struct port *port)
 /* What the feed brought before a reply must reach the hub first. */
 static void replies_take(struct port *port)
 {
-    struct inbox_item *item = inbox_take(port->replies);
+    struct inbox_item *item = inbox_is_empty(port->replies) ? NULL : inbox_take(port->replies);
     struct changes *changes;
     uint64_t lost;
     while ((changes = feed_take(port->feed, 0, &lost)) != NULL) {

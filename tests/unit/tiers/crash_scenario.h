@@ -24,6 +24,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <malloc.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -574,6 +575,8 @@ static inline struct scenario *scenario_new(void)
     if (access("/dev/shm", W_OK) == 0) {
         setenv("TMPDIR", "/dev/shm", 0);
     }
+    /* Large blocks come fresh from the kernel. From the parent's heap, a child would copy and clear each page. */
+    (void)mallopt(M_MMAP_THRESHOLD, 128 << 10);
     struct scenario *scenario = calloc(1, sizeof(*scenario));
     if (scenario == NULL) {
         abort();
