@@ -24,6 +24,7 @@
 #include "node/dns_service.h"
 #include "node/joining.h"
 #include "node/protection.h"
+#include "node/rejoin.h"
 #include "node/restore.h"
 #include "node/tracing.h"
 #include "replica/replica.h"
@@ -163,6 +164,10 @@ static int directory_open(struct node *node)
     char error_text[ERROR_TEXT_BYTES] = "";
     if (protection_open(&node->protection, config, error_text, sizeof(error_text)) != 0) {
         return fail_start("security not set up", error_text);
+    }
+    joining_prepare(&node->joining, config, node->protection.tls);
+    if (rejoin_prepare(config, &node->joining.node_client, error_text, sizeof(error_text)) != 0) {
+        return fail_start("cluster not rejoined", error_text);
     }
     if (*config->restore != '\0' && !node->restored &&
         restore_run(config, node->joining.founds, error_text, sizeof(error_text)) != 0) {
@@ -354,7 +359,6 @@ static bool member_runs(void *context, const char *http_address, const char *raf
 static int replica_open(struct node *node)
 {
     const struct config *config = &node->config;
-    joining_prepare(&node->joining, config, node->protection.tls);
     char error_text[ERROR_TEXT_BYTES] = "";
     node->feed = feed_new(http_loops(node));
     if (node->feed == NULL) {
@@ -433,6 +437,7 @@ static int http_open(struct node *node)
         .listen = node->addresses.http.listen,
         .etcd_listen = serves ? node->addresses.etcd.listen : "",
         .second_listen = node->addresses.consul.listen,
+        .metrics_listen = node->addresses.metrics.listen,
         .loops = http_loops(node),
         .connections_max = node->connections_max,
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
@@ -479,6 +484,9 @@ static int http_open(struct node *node)
     }
     if (serves && *node->addresses.consul.listen != '\0') {
         log_info("clients of Consul are served", LOG_TEXT("consul", node->addresses.consul.listen));
+    }
+    if (*node->addresses.metrics.listen != '\0') {
+        log_info("metrics are served", LOG_TEXT("metrics", node->addresses.metrics.listen));
     }
     return 0;
 }
@@ -544,7 +552,7 @@ static int node_open(struct node *node)
 
 /* Closes what is open, from the network downwards. -1: the last flush failed.
  */
-static int node_close(struct node *node)
+static int node_close(struct node *node, bool is_final)
 {
     int result = 0;
     checker_stop(node->checker);
@@ -557,7 +565,7 @@ static int node_close(struct node *node)
         http_server_stop(node->http, (uint32_t)node->config.drain_timeout);
     }
     dns_service_close(&node->dns);
-    joining_stop(&node->joining);
+    joining_stop(&node->joining, is_final);
     if (node->replica != NULL) {
         storage_lead_to(&node->storage, NULL);
         replica_stop(node->replica);
@@ -592,11 +600,11 @@ static int node_run(struct node *node, int argc, char **argv)
         .config = &node->config, .argc = argc, .argv = argv, .is_ready = is_ready, .context = node};
     for (;;) {
         if (node_open(node) != 0) {
-            node_close(node);
+            node_close(node, false);
             return -1;
         }
         bool again = service_run(&service);
-        int result = node_close(node);
+        int result = node_close(node, !again);
         if (!again || result != 0) {
             return result;
         }

@@ -64,6 +64,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/tiers/cost"),      .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_cost_endpoint},
     {ROUTE_AT("/join"),            .methods = "POST", .rights = RIGHT_JOIN,    .handler = join_endpoint},
     {ROUTE_AT("/observers"),       .methods = "POST", .rights = RIGHT_JOIN,    .handler = observers_endpoint},
+    {ROUTE_AT("/leave"),           .methods = "POST", .rights = RIGHT_JOIN,    .handler = leave_endpoint},
     {ROUTE_BELOW("/members/"),                        .rights = RIGHT_ADMIN,   .rest_handler = member_below},
     {ROUTE_AT("/transfer"),        .methods = "POST", .rights = RIGHT_ADMIN,   .handler = transfer_endpoint},
     {ROUTE_AT("/backup"),          .methods = "GET",  .rights = RIGHT_ADMIN,   .handler = backup_endpoint},

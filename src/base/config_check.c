@@ -273,8 +273,15 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                         CONFIG_SETTING_raft_address, config->raft_address) != 0 ||
         etcd_check(objection, config) != 0 || etcd_version_check(objection, config) != 0 ||
         listen_check(objection, CONFIG_SETTING_consul_listen, config->consul_listen) != 0 ||
+        listen_check(objection, CONFIG_SETTING_metrics_listen, config->metrics_listen) != 0 ||
         listen_check(objection, CONFIG_SETTING_dns_listen, config->dns_listen) != 0) {
         return -1;
+    }
+    if (config->rejoin &&
+        (*config->node_id == '\0' || (*config->join == '\0' && *config->initial_cluster == '\0'))) {
+        return refuse(objection, CONFIG_SETTING_rejoin,
+                      "needs node_id, and join or initial_cluster: an empty node knows neither its "
+                      "name nor its cluster");
     }
     if (config->heartbeat * 2 > config->election_timeout) {
         return refuse(objection, CONFIG_SETTING_heartbeat,

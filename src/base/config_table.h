@@ -68,6 +68,9 @@
     X(text, consul_listen, "", 0, 255, NETWORK, MORE,                                              \
       "A second HOST:PORT that serves the same as http-listen; if empty, there is none.",          \
       "Set it, for example to 127.0.0.1:8500, if clients of Consul expect their usual port.")      \
+    X(text, metrics_listen, "", 0, 255, NETWORK, MORE,                                             \
+      "HOST:PORT that serves only /metrics, /livez and /readyz, without TLS and authentication.",  \
+      "Set it, for example to 0.0.0.0:8093, so that Prometheus needs no user.")                    \
     X(text, datacenter, "dc1", 1, 63, NETWORK, MORE,                                               \
       "Name of the data centre, for clients of Consul and in DNS. The same on all nodes.",         \
       "Set it if clients name the data centre of a Consul that this cluster replaces.")            \
@@ -125,6 +128,16 @@
       "Client addresses of all nodes that form a new cluster together.",                           \
       "Use it instead of join if all nodes start with the same settings. The first node in the "   \
       "list founds the cluster when all others answer that they are empty.")                       \
+    X(flag, rejoin, "false", 0, 0, CLUSTER, MORE,                                                  \
+      "At a start, takes this node's place again if it has lost a disk or was removed.",           \
+      "Set it, with node-id and join or initial-cluster, if volumes may get lost. It needs a "     \
+      "quorum "                                                                                    \
+      "of the other nodes, and deletes the data that remains on the other disk.")                  \
+    X(flag, leave_on_stop, "false", 0, 0, CLUSTER, MORE,                                           \
+      "Leaves the cluster at a graceful shutdown, and joins again at the next start.",             \
+      "Set it on nodes that scaling down may remove. The nodes of initial-cluster stay, and so "   \
+      "do "                                                                                        \
+      "the last three voters.")                                                                    \
     X(flag, observer, "false", 0, 0, CLUSTER, MAIN,                                                \
       "Joins as an observer: a member that holds all data but has no vote.",                       \
       "Set it on nodes that answer stale reads for many clients. It counts only when a node "      \

@@ -316,6 +316,12 @@ int client_join(struct tierkv_client *client, const struct tierkv_node *node,
     return node_request(client, observer ? "/observers" : "/join", node, etcd_address);
 }
 
+int client_leave(struct tierkv_client *client, const struct tierkv_node *node)
+{
+    change_begin(client);
+    return node_request(client, "/leave", node, NULL);
+}
+
 int tierkv_join(struct tierkv_client *client, const struct tierkv_node *node)
 {
     return client_join(client, node, NULL, false);

@@ -27,5 +27,7 @@ int client_open_trusting(const struct tierkv_client_options *options,
  * `etcd_address`: where the node serves gRPC, or NULL. */
 int client_join(struct tierkv_client *client, const struct tierkv_node *node,
                 const char *etcd_address, bool observer);
+/* POST /leave. A node without an incarnation says that it has lost its data. */
+int client_leave(struct tierkv_client *client, const struct tierkv_node *node);
 
 #endif

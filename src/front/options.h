@@ -26,6 +26,8 @@ struct tls;
 
 struct http_server_options {
     const char *listen; /* host:port; IPv6 addresses in brackets; port 0: the system chooses */
+    const char
+        *metrics_listen; /* Only metrics and probes, for anybody; borrowed. NULL or empty: none */
     const char *second_listen; /* Serves the same; borrowed. NULL or empty: none */
     const char *etcd_listen;   /* For gRPC and HTTP/1, in the same form; NULL or empty: none */
     unsigned loops;            /* Threads; at least 1 */

@@ -82,6 +82,9 @@ const char *addresses_open(struct addresses *addresses, const struct config *con
     if (!port_reserve(&addresses->etcd, config->etcd_listen, error_text, error_text_size)) {
         return "clients of etcd cannot be served";
     }
+    if (!port_reserve(&addresses->metrics, config->metrics_listen, error_text, error_text_size)) {
+        return "metrics cannot be served";
+    }
     addresses->http_told = told(config->http_address, &addresses->http);
     addresses->raft_told = told(config->raft_address, &addresses->raft);
     etcd_told_choose(addresses, config);
@@ -94,4 +97,5 @@ void addresses_release(struct addresses *addresses)
     listeners_close(&addresses->raft.reserved);
     listeners_close(&addresses->consul.reserved);
     listeners_close(&addresses->etcd.reserved);
+    listeners_close(&addresses->metrics.reserved);
 }

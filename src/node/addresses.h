@@ -15,7 +15,7 @@ struct addresses_port {
 
 /* All zeros when the process starts. A port that was chosen is kept when the node starts again. */
 struct addresses {
-    struct addresses_port http, raft, consul, etcd;
+    struct addresses_port http, raft, consul, etcd, metrics;
     const char *http_told, *raft_told;
     char etcd_told[256]; /* Empty: there is no gRPC */
 };

@@ -10,6 +10,7 @@
 #include "node/datadir.h"
 
 #include "base/file_exists.h"
+#include "base/file_replace.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -31,6 +32,9 @@
 /* In version 2 the number stands there twice. In version 3 the version follows again: see datadir_upgrade. */
 #define CURRENT_VERSION          2
 #define CURRENT_VERSION_UPGRADED 3
+
+/* A result beside 0 and -1. */
+#define COLD_HAS_FILES 1
 
 /* State while opening. `datadir` is complete at the end. */
 struct opening {
@@ -300,11 +304,11 @@ static int state_paths_make(struct opening *opening)
 static int cold_file_refuse(const struct opening *opening, const char *path, const char *name)
 {
     (void)name;
-    return fail(
-        opening,
-        "%s belongs to another data directory: %s has no data. Is its disk mounted? If that "
-        "data is lost or given up, empty %s, too",
-        path, opening->directory, opening->cold_directory);
+    (void)fail(opening,
+               "%s belongs to another data directory: %s has no data. Is its disk mounted? If that "
+               "data is lost or given up, empty %s, too",
+               path, opening->directory, opening->cold_directory);
+    return COLD_HAS_FILES;
 }
 
 /* A new state would remove the cold values of any other state, and take over its history. */
@@ -391,7 +395,9 @@ static int state_find(struct opening *opening)
         return -1;
     }
     if (has_cold == 0) {
-        return fail(opening, "%s is missing, but holds the cold values of %s: is its disk mounted?",
+        return fail(opening,
+                    "%s is missing, but holds the cold values of %s: is its disk mounted? "
+                    "If it is lost, --rejoin gets all data from the other nodes",
                     opening->datadir.cold_path, opening->directory);
     }
     return others_remove(opening, opening->state_directory) == 0 &&
@@ -569,6 +575,87 @@ void datadir_discard(struct datadir *datadir)
     }
     free(directory);
     datadir_close(datadir);
+}
+
+/* ---- Data that is of no use ---- */
+
+static void opening_close(struct opening *opening)
+{
+    datadir_close(&opening->datadir);
+    free(opening->state_directory);
+    free(opening->cold_directory);
+    free(opening->current_path);
+}
+
+static const char *loss_find(struct opening *opening, const char *mark_path)
+{
+    if (exists(opening, mark_path) > 0) {
+        return "data_dir does not have the data that the cluster expects";
+    }
+    if (exists(opening, opening->current_path) == 0) {
+        return directory_each(opening, opening->cold_directory, cold_entry_check) == COLD_HAS_FILES
+                   ? "the data of data_dir is lost, or its disk is not mounted"
+                   : NULL;
+    }
+    return current_read(opening) == 0 && state_paths_make(opening) == 0 &&
+                   exists(opening, opening->datadir.cold_path) == 0
+               ? "the data of cold_dir is lost, or its disk is not mounted"
+               : NULL;
+}
+
+const char *datadir_loss(const char *directory, const char *cold_directory)
+{
+    struct opening opening = {.datadir = {.lock_fd = -1, .cold_lock_fd = -1},
+                              .directory = directory};
+    char *mark_path = path_make(&opening, "%s/node.wrong", directory);
+    const char *loss = mark_path != NULL && fixed_paths_make(&opening, cold_directory) == 0
+                           ? loss_find(&opening, mark_path)
+                           : NULL;
+    free(mark_path);
+    opening_close(&opening);
+    return loss;
+}
+
+/* The mark goes last. */
+static int all_remove(const struct opening *opening)
+{
+    static const char *const names[] = {"state", "log", "raft", "restore", "node", "node.wrong"};
+    int result = others_remove(opening, opening->cold_directory) == 0 &&
+                         tree_remove(opening, opening->datadir.history_path) == 0
+                     ? directory_sync(opening, opening->cold_directory)
+                     : -1;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && result == 0; i++) {
+        char *path = path_make(opening, "%s/%s", opening->directory, names[i]);
+        result = path != NULL && tree_remove(opening, path) == 0
+                     ? directory_sync(opening, opening->directory)
+                     : -1;
+        free(path);
+    }
+    return result;
+}
+
+int datadir_empty(const char *directory, const char *cold_directory, char *error_text,
+                  size_t error_text_size)
+{
+    static const char mark[] = "it was stopped while it deleted its data. Start it with --rejoin";
+    struct opening opening = {.datadir = {.lock_fd = -1, .cold_lock_fd = -1},
+                              .directory = directory,
+                              .error_text = error_text,
+                              .error_text_size = error_text_size};
+    char *mark_path = path_make(&opening, "%s/node.wrong", directory);
+    int result = -1;
+    if (mark_path != NULL && fixed_paths_make(&opening, cold_directory) == 0 &&
+        directory_make(&opening, directory) == 0 &&
+        lock_take(&opening, directory, &opening.datadir.lock_fd) == 0 &&
+        directory_make(&opening, opening.cold_directory) == 0 &&
+        lock_take(&opening, opening.cold_directory, &opening.datadir.cold_lock_fd) == 0) {
+        result = file_replace(mark_path, mark, strlen(mark)) == 0
+                     ? all_remove(&opening)
+                     : fail_errno(&opening, "write", mark_path);
+    }
+    free(mark_path);
+    opening_close(&opening);
+    return result;
 }
 
 void datadir_close(struct datadir *datadir)

@@ -75,6 +75,13 @@ int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t 
  * closes it. */
 void datadir_discard(struct datadir *datadir);
 
+/* For directories that are not open. Why their data is of no use; NULL: it is whole or absent, or cannot be read. */
+const char *datadir_loss(const char *directory, const char *cold_directory);
+/* Removes a node's identity and data, and no other files. After an interruption datadir_loss() still names a loss.
+ * Returns 0, or -1 with the reason. */
+int datadir_empty(const char *directory, const char *cold_directory, char *error_text,
+                  size_t error_text_size);
+
 /* Releases the locks. */
 void datadir_close(struct datadir *datadir);
 

@@ -119,6 +119,26 @@ static enum discovery_result cluster_discover(struct joiner *joiner, bool foundi
     return discovery_run(&discovery_options, joiner->reason, sizeof(joiner->reason));
 }
 
+/* The leader agrees only if the member is dead, and had this node's addresses. */
+static void place_clear(struct joiner *joiner)
+{
+    struct tierkv_node lost = joiner->options.node;
+    lost.incarnation = 0;
+    if (!joiner->options.replaces_itself || client_leave(joiner->client, &lost) == 0) {
+        return;
+    }
+    const size_t used = strlen(joiner->reason);
+    snprintf(joiner->reason + used, sizeof(joiner->reason) - used, "; rejoin: %s",
+             tierkv_client_error_text(joiner->client));
+}
+
+static void refusal_tell(const struct joiner *joiner, bool is_refused)
+{
+    if (joiner->options.refused != NULL) {
+        joiner->options.refused(joiner->options.context, is_refused ? joiner->reason : "");
+    }
+}
+
 static enum outcome joining_request(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
@@ -133,12 +153,18 @@ static enum outcome joining_request(struct joiner *joiner)
     joiner->barred = node_client_explain(options->node_client, joiner->client, error,
                                          joiner->reason, sizeof(joiner->reason));
     if (joiner->barred) {
+        refusal_tell(joiner, true);
         return OUTCOME_AGAIN;
     }
     snprintf(joiner->reason, sizeof(joiner->reason), "%s",
              error == TIERKV_NOT_FOUND && options->observer
                  ? "the cluster takes no observers before all its nodes have version 0.2.0"
                  : tierkv_client_error_text(joiner->client));
+    const bool conflicts = tierkv_client_status(joiner->client) == 409;
+    if (conflicts) {
+        place_clear(joiner);
+    }
+    refusal_tell(joiner, conflicts);
     return OUTCOME_AGAIN;
 }
 
@@ -154,24 +180,13 @@ static void membership_look(struct joiner *joiner, const char *endpoints,
     membership_probe(&options, membership);
 }
 
-static bool list_has(const char *list, const char *address)
-{
-    char listed[256];
-    while (list != NULL && neighbour_list_next(&list, listed, sizeof(listed))) {
-        if (strcmp(listed, address) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns the name of the setting that contains the address, or NULL. */
 static const char *setting_of(const struct joiner *joiner, const char *address)
 {
     const struct joiner_options *options = &joiner->options;
-    return list_has(options->join, address)              ? "join"
-           : list_has(options->initial_cluster, address) ? "initial_cluster"
-                                                         : NULL;
+    return neighbour_list_has(options->join, address)              ? "join"
+           : neighbour_list_has(options->initial_cluster, address) ? "initial_cluster"
+                                                                   : NULL;
 }
 
 /* Warns once about a node of another cluster in the settings. It does no harm, but the user
@@ -266,7 +281,7 @@ static enum outcome member_try(struct joiner *joiner)
         return OUTCOME_AGAIN;
     }
     stranger_tell(joiner, membership.stranger);
-    if (membership.type == MEMBERSHIP_NONE && was_taken_in(joiner)) {
+    if (membership.type == MEMBERSHIP_NONE && was_taken_in(joiner) && !options->returns) {
         joiner->missed++;
         return joiner->missed == MISSED_MOST ? OUTCOME_OUT : OUTCOME_AGAIN;
     }
@@ -275,8 +290,9 @@ static enum outcome member_try(struct joiner *joiner)
         options->copy_found(options->context, membership.address);
         return OUTCOME_AGAIN;
     }
-    joiner->is_listed = membership.type == MEMBERSHIP_MEMBER;
-    if (options->is_member(options->context)) {
+    /* A node that returns still finds itself in its old state. Only the leader knows when it has its place. */
+    joiner->is_listed = membership.type == MEMBERSHIP_MEMBER && !options->returns;
+    if (options->is_member(options->context) && !options->returns) {
         return OUTCOME_JOINED;
     }
     return client_point(joiner, membership.leader) ? joining_request(joiner) : OUTCOME_AGAIN;
@@ -378,6 +394,7 @@ static void membership_watch(struct joiner *joiner)
         lonely = options->is_led(options->context) ? 0 : lonely + 1;
         if (lonely == 0) {
             joiner->missed = 0;
+            refusal_tell(joiner, false);
             if (options->is_outdated != NULL && options->is_outdated(options->context)) {
                 (void)place_check(joiner, true);
             }

@@ -26,6 +26,10 @@ struct joiner_options {
     /* For a node that has been a member. If the cluster no longer lists it, it was removed or
      * replaced, and does not join again. */
     bool only_if_known;
+    /* Such a node joins again nevertheless, at its start. */
+    bool returns;
+    /* If the cluster knows this node with other data, the node takes that member's place. */
+    bool replaces_itself;
     /* The setting `initial_cluster`: the nodes of a new cluster, separated by commas. The first one
      * founds it. NULL: this node only joins others. */
     const char *initial_cluster;
@@ -51,6 +55,8 @@ struct joiner_options {
     /* Called when the cluster no longer lists this node and the node will not join again. May be
      * NULL. */
     void (*removal_found)(void *context);
+    /* Called with the reason why the cluster refuses this node, or with "". May be NULL. */
+    void (*refused)(void *context, const char *reason);
     /* Called when the node at `address` has taken this node's place with a copy of the data
      * directory. Either of the two may be the copy. */
     void (*copy_found)(void *context, const char *address);

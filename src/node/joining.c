@@ -1,6 +1,7 @@
 /* See joining.h. The joiner calls this file's functions on its own thread. */
 #include "node/joining.h"
 
+#include "base/log.h"
 #include "base/service.h"
 #include "base/signals.h"
 #include "node/joiner.h"
@@ -17,7 +18,8 @@
 /* After this time without a word from the leader, it may be out of reach for good. */
 #define LEADER_SILENT_MS 3000
 /* A leader calls an absent member with each heartbeat, but no more often than this. */
-#define RECALL_MS 100
+#define RECALL_MS    100
+#define LEAVE_MS_MAX 10000
 
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
@@ -168,6 +170,18 @@ static void removal_found(void *context)
     replica_removed(joining->replica);
 }
 
+static void refused(void *context, const char *reason)
+{
+    const struct joining *joining = context;
+    replica_join_refused(joining->replica, reason);
+}
+
+static bool leaves_on_stop(const struct joining *joining)
+{
+    return joining->config->leave_on_stop &&
+           !neighbour_list_has(joining->config->initial_cluster, joining->http_address);
+}
+
 static void copy_found(void *context, const char *address)
 {
     const struct joining *joining = context;
@@ -234,6 +248,9 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         .observer = config->observer,
         .only_if_known = !is_told || replica_was_member(replica),
         .initial_cluster = *config->initial_cluster != '\0' ? config->initial_cluster : NULL,
+        .returns = config->rejoin || config->leave_on_stop,
+        .replaces_itself = config->rejoin,
+        .refused = refused,
         .found = cluster_found,
         .met = neighbour_met,
         .cluster_id = cluster_id,
@@ -252,8 +269,31 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     return error != 0 ? -1 : 0;
 }
 
-void joining_stop(struct joining *joining)
+static void cluster_leave(struct joining *joining)
 {
+    const struct tierkv_node node = {.name = replica_name(joining->replica),
+                                     .http_address = joining->http_address,
+                                     .raft_address = joining->raft_address,
+                                     .incarnation = replica_incarnation(joining->replica)};
+    char reason[512];
+    endpoints_collect(joining, joining->endpoints, sizeof(joining->endpoints));
+    if (*joining->endpoints == '\0' || cluster_id(joining) == 0) {
+        return;
+    }
+    if (node_client_leave(&joining->node_client, joining->endpoints, &node, LEAVE_MS_MAX, reason,
+                          sizeof(reason)) == 0) {
+        log_info("left the cluster", LOG_TEXT("name", node.name));
+    } else {
+        log_warning("cluster not left", LOG_TEXT("reason", reason));
+    }
+}
+
+void joining_stop(struct joining *joining, bool is_final)
+{
+    const bool leaves = is_final && joining->joiner != NULL && leaves_on_stop(joining);
     joiner_stop(joining->joiner);
     joining->joiner = NULL;
+    if (leaves) {
+        cluster_leave(joining);
+    }
 }

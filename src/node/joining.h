@@ -39,7 +39,8 @@ bool joining_member_runs(struct joining *joining, const char *http_address,
  * or -1 with one line. */
 int joining_start(struct joining *joining, struct replica *replica, const char *http_address,
                   const char *raft_address, const char *etcd_address, const char **ret_reason);
-/* Call this before the replica stops. */
-void joining_stop(struct joining *joining);
+/* Call this before the replica stops, when no client is served any more. `is_final`: the process ends, so the node
+ * follows the setting leave_on_stop. */
+void joining_stop(struct joining *joining, bool is_final);
 
 #endif

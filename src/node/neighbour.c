@@ -108,3 +108,14 @@ bool neighbour_list_next(const char **list, char *ret_address, size_t size)
     *list = at + length;
     return true;
 }
+
+bool neighbour_list_has(const char *list, const char *address)
+{
+    char listed[256];
+    while (list != NULL && neighbour_list_next(&list, listed, sizeof(listed))) {
+        if (strcmp(listed, address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

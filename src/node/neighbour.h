@@ -30,5 +30,7 @@ bool neighbour_listens(const char *raft_address);
 /* Takes the next address from a list that is separated by commas. Returns false if there is none,
  * or if it is too long. */
 bool neighbour_list_next(const char **list, char *ret_address, size_t size);
+/* `list` may be NULL. */
+bool neighbour_list_has(const char *list, const char *address);
 
 #endif

@@ -196,3 +196,23 @@ enum node_client_result node_client_judge(struct node_client *node_client, const
     }
     return NODE_CLIENT_BARRED;
 }
+
+int node_client_leave(const struct node_client *node_client, const char *endpoints,
+                      const struct tierkv_node *node, uint32_t timeout_ms, char *ret_reason,
+                      size_t size)
+{
+    struct tierkv_client *client;
+    int error = node_client_open(node_client, endpoints, timeout_ms, &client);
+    if (error != 0) {
+        snprintf(ret_reason, size, "%s", tierkv_strerror(error));
+        return -1;
+    }
+    error = client_leave(client, node);
+    if (error != 0 && !node_client_explain(node_client, client, error, ret_reason, size)) {
+        snprintf(ret_reason, size, "%s",
+                 error == TIERKV_NOT_FOUND ? "the leader runs a version before 0.3.0"
+                                           : tierkv_client_error_text(client));
+    }
+    tierkv_client_close(client);
+    return error != 0 ? -1 : 0;
+}

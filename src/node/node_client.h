@@ -42,4 +42,9 @@ bool node_client_explain(const struct node_client *node_client, const struct tie
 enum node_client_result node_client_judge(struct node_client *node_client, const char *address,
                                           const struct tierkv_client *client, int error);
 
+/* Asks the leader to take `node` out of the cluster: see client_leave(). 0, or -1 with the reason. */
+int node_client_leave(const struct node_client *node_client, const char *endpoints,
+                      const struct tierkv_node *node, uint32_t timeout_ms, char *ret_reason,
+                      size_t size);
+
 #endif

@@ -138,6 +138,9 @@ struct replica_change {
     /* REMOVE, REPLACE, DEMOTE: go on even if the remaining voters have no quorum. REPLACE: go on even if
      * the member to remove is alive. */
     bool force;
+    /* REMOVE: the node in `join` asks for it. Without an incarnation it has lost its data, and the member must be
+     * dead. */
+    bool is_own;
     /* Result: one sentence that explains a refusal; may be empty */
     char detail[REPLICA_DETAIL_BYTES];
 };

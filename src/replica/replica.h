@@ -61,11 +61,16 @@ void replica_watch(struct replica *replica, bool watch);
 /* Any thread. Tells the replica that its cluster's leader no longer lists this node. The node then
  * is not ready. */
 void replica_removed(struct replica *replica);
+/* Any thread. Why the cluster has refused this node, for /readyz; empty: it has not. The text is copied. */
+void replica_join_refused(struct replica *replica, const char *reason);
 
 /* Any thread; blocks. Stores durably that this directory is not the member's. The caller stops the node. */
 void replica_wrong_data_found(const struct replica *replica, const char *reason);
 /* Whether an earlier run has stored that. All operations then fail, and nobody may read the state. */
 bool replica_has_wrong_data(const struct replica *replica);
+/* Without a replica: the cluster that the file names, or 0. Returns 0, or -1: it is damaged, or has another name. */
+int replica_stored_cluster_id(const char *identity_path, const char *name, uint64_t *ret_cluster_id,
+                              char *error_text, size_t error_text_size);
 
 /* Services and their health as this node has applied them: naming/registry.h. Valid as long as the
  * replica. */

@@ -198,6 +198,7 @@ void status_publish(struct replica *replica)
     if (status->settled_ms == 0 || (latest.leader_id == 0) != (status->published.leader_id == 0)) {
         status->settled_ms = replica_now_ms(replica);
     }
+    memcpy(latest.join_refusal, status->join_refusal, sizeof(latest.join_refusal));
     status->published = latest;
     status->published_ms = replica_now_ms(replica);
     pthread_mutex_unlock(&status->mutex);
@@ -241,6 +242,13 @@ void replica_removed(struct replica *replica)
 {
     atomic_store(&replica->status.removed, true);
     replica_loop_wake(replica); /* The loop publishes the status again */
+}
+
+void replica_join_refused(struct replica *replica, const char *reason)
+{
+    pthread_mutex_lock(&replica->status.mutex);
+    snprintf(replica->status.join_refusal, sizeof(replica->status.join_refusal), "%s", reason);
+    pthread_mutex_unlock(&replica->status.mutex);
 }
 
 void replica_on_cold_disk(struct replica *replica, const struct replica_cold_disk *disk)

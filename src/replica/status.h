@@ -64,6 +64,7 @@ struct replica_status {
     bool caught_up;  /* Has applied all that was committed when it started or was elected */
     bool removed;    /* See replica_removed */
     bool wrong_data; /* See replica_has_wrong_data */
+    char join_refusal[REPLICA_REFUSAL_BYTES]; /* See replica_join_refused */
     bool too_far_behind;
     bool no_space; /* Writes are refused for want of disk space */
     /* Which node lacks space, where, and how much; may be empty */
@@ -109,6 +110,7 @@ bool replica_is_leader(const struct replica *replica);
     X(REPLICA_OBSTACLE_DISK_HANGS, "disk_hangs", "the disk of data_dir does not complete writes")  \
     X(REPLICA_OBSTACLE_REMOVED, "removed",                                                         \
       "the cluster no longer has this node: it was removed or replaced")                           \
+    X(REPLICA_OBSTACLE_REFUSED, "refused", "the cluster does not let this node join")              \
     X(REPLICA_OBSTACLE_COLD_DISK, "cold_disk", "the disk of cold_dir hangs, fails or is gone")     \
     X(REPLICA_OBSTACLE_TOO_FAR_BEHIND, "too_far_behind",                                           \
       "the node is too far behind and needs the whole state from the leader")                      \

@@ -18,7 +18,8 @@ struct status {
     struct replica_status published;
     uint64_t published_ms;
     struct replica_cold_disk cold_disk; /* See replica_on_cold_disk */
-    uint64_t settled_ms;                /* Since when a leader is known, or none */
+    char join_refusal[REPLICA_REFUSAL_BYTES];
+    uint64_t settled_ms; /* Since when a leader is known, or none */
 };
 
 void status_open(struct status *status);

@@ -10,6 +10,8 @@
 
 #include <sys/statvfs.h>
 
+#define ABSENT_MS_MAX 600000
+
 static size_t entry_bytes(const struct log_cache *log, raft_index index)
 {
     return log_cache_at(log, index)->payload.len + sizeof(struct log_slot);
@@ -59,13 +61,29 @@ static raft_index index_worth_it(struct replica *replica)
     return truncation->worth_it;
 }
 
+static raft_index wanted_by_absent(const struct replica *replica)
+{
+    const struct truncation *truncation = &replica->truncation;
+    return replica_now_ms(replica) < truncation->absent_until_ms &&
+                   truncation->absent_index >= driver_log_first(&replica->driver)
+               ? truncation->absent_index
+               : UINT64_MAX;
+}
+
+void truncate_keep_for_absent(struct replica *replica, raft_index index)
+{
+    const raft_index earlier = wanted_by_absent(replica);
+    replica->truncation.absent_index = earlier < index ? earlier : index;
+    replica->truncation.absent_until_ms = replica_now_ms(replica) + ABSENT_MS_MAX;
+}
+
 /* The last confirmed entry of the member that is furthest behind, among those that the log can
  * continue. */
 static raft_index wanted_by_members(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
     const struct raft_configuration *configuration = &driver->raft.configuration;
-    raft_index least = UINT64_MAX;
+    raft_index least = wanted_by_absent(replica);
     for (unsigned i = 0; i < configuration->n; i++) {
         raft_index match;
         if (configuration->servers[i].id != driver->raft.id &&

@@ -210,6 +210,18 @@ void observers_endpoint(h2o_req_t *req, struct loop *loop)
     join_take(req, loop, true);
 }
 
+void leave_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    struct replica_change change = {.is_own = true};
+    struct uri_query query;
+
+    if (query_read(req, loop, &query) && join_read(req, loop, &change.join) &&
+        caller_may_join(req, loop, change.join.name)) {
+        memcpy(change.name, change.join.name, sizeof(change.name));
+        change_submit(req, loop, REPLICA_REMOVE, &change, removed);
+    }
+}
+
 void transfer_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct replica_change change = {0};

@@ -1,4 +1,4 @@
-/* The endpoints of the membership: /join, /observers, /members and below, and /transfer. */
+/* The endpoints of the membership: /join, /observers, /leave, /members and below, and /transfer. */
 #ifndef TIERKV_API_OPS_MEMBERS_H
 #define TIERKV_API_OPS_MEMBERS_H
 
@@ -7,6 +7,7 @@
 void join_endpoint(h2o_req_t *req, struct loop *loop);
 /* As /join, but a new member gets no vote. */
 void observers_endpoint(h2o_req_t *req, struct loop *loop);
+void leave_endpoint(h2o_req_t *req, struct loop *loop);
 void members_endpoint(h2o_req_t *req, struct loop *loop);
 /* `path` is the part after /members/. */
 void member_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);

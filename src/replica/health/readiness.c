@@ -15,6 +15,8 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
     case REPLICA_OBSTACLE_REMOVED:
         return status->removed &&
                status->leader_id == 0; /* With a leader, the node was added again */
+    case REPLICA_OBSTACLE_REFUSED:
+        return *status->join_refusal != '\0' && status->leader_id == 0;
     case REPLICA_OBSTACLE_COLD_DISK:
         return status->cold_disk.state != REPLICA_COLD_WORKS;
     case REPLICA_OBSTACLE_TOO_FAR_BEHIND:
@@ -65,6 +67,7 @@ const char *replica_obstacle_cause(const struct replica_status *status,
 {
     const char *cause = obstacle == REPLICA_OBSTACLE_NO_SPACE    ? status->refusal
                         : obstacle == REPLICA_OBSTACLE_COLD_DISK ? status->cold_disk.cause
+                        : obstacle == REPLICA_OBSTACLE_REFUSED   ? status->join_refusal
                                                                  : "";
     return *cause != '\0' ? cause : replica_obstacle_sentence(obstacle);
 }

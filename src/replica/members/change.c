@@ -140,11 +140,13 @@ static bool corrects(const struct replica_join *later, const struct replica_join
 }
 
 /* Whether the removal ends this join of the same node. Otherwise the two would undo each other's
- * work for ever. A repeated replacement does not end itself, but a corrected one does. */
+ * work for ever. A repeated replacement does not end itself, but a corrected one does. A node's own
+ * request ends none: it may come from another node with that name. */
 static bool ends_join(const struct replica_operation *removal, const struct replica_operation *join)
 {
     if ((removal->type != REPLICA_REMOVE && removal->type != REPLICA_REPLACE) ||
-        joiner_of(join) == NULL || strcmp(joiner_of(join), removal->change->name) != 0) {
+        removal->change->is_own || joiner_of(join) == NULL ||
+        strcmp(joiner_of(join), removal->change->name) != 0) {
         return false;
     }
     return join->type != removal->type || strcmp(subject_of(join), subject_of(removal)) != 0 ||
@@ -228,6 +230,7 @@ void change_take(struct replica *replica, struct replica_operation *operation)
                               .turn = ++changes->turns,
                               .observes =
                                   joiner_of(operation) != NULL && operation->change->join.observer,
+                              .began_ms = replica_now_ms(replica),
                               .deadline_ms = replica_now_ms(replica) + ms_max,
                               .nonce = replica->driver.nonce + 1};
     driver_read(&replica->driver, read_ignore, NULL);
@@ -353,7 +356,8 @@ static int change_step(struct replica *replica, struct change *change)
     case REPLICA_JOIN:
         return join_step(replica, change);
     case REPLICA_REMOVE:
-        return removal_step(replica, change, operation->change->name);
+        return operation->change->is_own ? leave_step(replica, change)
+                                         : removal_step(replica, change, operation->change->name);
     case REPLICA_REPLACE:
         return replace_step(replica, change);
     case REPLICA_PROMOTE:

@@ -18,7 +18,7 @@ struct replica_operation;
 struct change {
     struct replica_operation *operation; /* NULL: this slot is free */
     uint64_t turn;                       /* The change with the lowest turn is served first */
-    uint64_t deadline_ms;
+    uint64_t began_ms, deadline_ms;
     uint64_t nonce;          /* First read round that began after the request came */
     bool row_proposed;       /* A row is proposed; false again once the table has changed */
     bool logged;             /* The log may contain a part of this change */
@@ -107,6 +107,7 @@ int removal_step(struct replica *replica, struct change *change, const char *nam
 int removal_server_step(struct replica *replica, struct change *change,
                         const struct raft_server *server, const char *name);
 /* Makes the member `name` an observer. */
+int leave_step(struct replica *replica, struct change *change);
 int demotion_step(struct replica *replica, struct change *change, const char *name);
 
 /* handover.c: hands leadership to the voter `name`, or to any voter if it is empty. */

@@ -12,6 +12,9 @@
 
 #include <string.h>
 
+/* Otherwise stopping all nodes would leave the data with the last of them. */
+#define STAYING_VOTERS 3
+
 static bool quorum_survives(const struct driver *driver, struct change *change,
                             const struct raft_server *leaving, const char *name)
 {
@@ -113,4 +116,67 @@ int removal_step(struct replica *replica, struct change *change, const char *nam
     }
     change_explain(change, "there is no member %s", name);
     return REPLICA_NO_MEMBER;
+}
+
+/* ---- Nodes that leave by themselves ---- */
+
+static int departure_permit(struct replica *replica, struct change *change,
+                            const struct command_member *row)
+{
+    const struct raft *raft = &replica->driver.raft;
+    const struct raft_server *server = driver_server_find(&replica->driver, row->raft_id);
+    unsigned n_voters = 0;
+    raft_index match = 0;
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        n_voters += raft->configuration.servers[i].role == RAFT_VOTER;
+    }
+    if (row->incarnation != change->operation->change->join.incarnation) {
+        change_explain(change, "the member %s has another data directory", row->name);
+        return REPLICA_CONFLICT;
+    }
+    if (server != NULL && server->role == RAFT_VOTER && n_voters <= STAYING_VOTERS) {
+        change_explain(change, "the last %d voters stay; tierkv members remove %s takes it out",
+                       STAYING_VOTERS, row->name);
+        return REPLICA_CONFLICT;
+    }
+    if (raft_match_index(raft, row->raft_id, &match) == 0 && match != 0) {
+        truncate_keep_for_absent(replica, match);
+    }
+    return 0;
+}
+
+/* Without the same addresses, two nodes with one name would take each other's place at every restart. */
+static int loss_permit(struct replica *replica, struct change *change,
+                       const struct command_member *row)
+{
+    const struct replica_join *node = &change->operation->change->join;
+    bool alive;
+    if (strcmp(row->http_address, node->http_address) != 0 ||
+        strcmp(row->raft_address, node->raft_address) != 0) {
+        change_explain(change, "the member %s has other addresses: %s and %s", row->name,
+                       row->http_address, row->raft_address);
+        return REPLICA_CONFLICT;
+    }
+    const int result = change_ask_alive(replica, change, row->raft_id, &alive);
+    if (result != 0 || !alive) {
+        return result;
+    }
+    /* An observer counts as alive for an election timeout after its last answer. */
+    if (replica_now_ms(replica) - change->began_ms <= replica->options.election_timeout_ms) {
+        return CHANGE_WAITS;
+    }
+    change_explain(change, "%s is alive at %s", row->name, row->http_address);
+    return REPLICA_CONFLICT;
+}
+
+int leave_step(struct replica *replica, struct change *change)
+{
+    const struct replica_change *request = change->operation->change;
+    const struct command_member *row =
+        state_member_find(replica->state, identity_raft_id(request->name));
+    const int result = row == NULL                      ? 0
+                       : request->join.incarnation != 0 ? departure_permit(replica, change, row)
+                                                        : loss_permit(replica, change, row);
+    change->found = true; /* A node that is no member has what it asks for */
+    return result != 0 ? result : removal_step(replica, change, request->name);
 }

@@ -3,6 +3,7 @@
 
 #include "replica/replica_private.h"
 
+#include "base/file_exists.h"
 #include "base/file_replace.h"
 #include "base/log.h"
 
@@ -53,4 +54,17 @@ int wrong_data_open(struct replica *replica, char *error_text, size_t error_text
 bool replica_has_wrong_data(const struct replica *replica)
 {
     return replica->has_wrong_data;
+}
+
+int replica_stored_cluster_id(const char *identity_path, const char *name, uint64_t *ret_cluster_id,
+                              char *error_text, size_t error_text_size)
+{
+    struct identity identity = {0};
+    const int found = file_exists(identity_path, error_text, error_text_size);
+    if (found < 0 || (found > 0 && identity_open(identity_path, name, &identity, error_text,
+                                                 error_text_size) != 0)) {
+        return -1;
+    }
+    *ret_cluster_id = identity.cluster_id;
+    return 0;
 }

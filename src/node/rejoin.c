@@ -1,0 +1,102 @@
+/* See rejoin.h. */
+#include "node/rejoin.h"
+
+#include "base/log.h"
+#include "node/datadir.h"
+#include "node/membership_probe.h"
+#include "node/neighbour.h"
+#include "replica/replica.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+
+/* Half an election timeout apart: the others may still have to replace this node as their leader. */
+#define PROBES_MAX     12
+#define ASK_TIMEOUT_MS 1000
+/* In election timeouts. The leader takes one to find the member dead. */
+#define LEAVE_TIMEOUTS 10
+
+static bool never(void *context)
+{
+    (void)context;
+    return false;
+}
+
+/* A node without an identity has only its settings to tell its cluster. 0: no member of one answers. */
+static uint64_t cluster_at(struct node_client *node_client, const char *endpoints)
+{
+    char address[256];
+    struct neighbour neighbour;
+    while (neighbour_list_next(&endpoints, address, sizeof(address))) {
+        if (neighbour_ask(node_client, address, ASK_TIMEOUT_MS, &neighbour) ==
+                NODE_CLIENT_ANSWERED &&
+            neighbour.cluster_id != 0) {
+            return neighbour.cluster_id;
+        }
+    }
+    return 0;
+}
+
+static void leader_find(const struct config *config, struct node_client *node_client,
+                        uint64_t cluster_id, struct membership *ret_membership)
+{
+    char endpoints[2 * 4096 + 2];
+    snprintf(endpoints, sizeof(endpoints), "%s%s%s", config->initial_cluster,
+             *config->join != '\0' && *config->initial_cluster != '\0' ? "," : "", config->join);
+    struct membership_probe_options options = {.node_client = node_client,
+                                               .endpoints = endpoints,
+                                               .name = config->node_id,
+                                               .stopping = never};
+    for (unsigned i = 0; i < PROBES_MAX; i++) {
+        options.cluster_id = cluster_id != 0 ? cluster_id : cluster_at(node_client, endpoints);
+        membership_probe(&options, ret_membership);
+        if (ret_membership->type != MEMBERSHIP_UNKNOWN) {
+            return;
+        }
+        poll(NULL, 0, (int)config->election_timeout / 2);
+    }
+}
+
+static int place_give_up(const struct config *config, struct node_client *node_client,
+                         uint64_t cluster_id, char *ret_reason, size_t size)
+{
+    const struct tierkv_node node = {
+        .name = config->node_id,
+        .http_address = *config->http_address != '\0' ? config->http_address : config->http_listen,
+        .raft_address = *config->raft_address != '\0' ? config->raft_address : config->raft_listen};
+    struct membership membership;
+    leader_find(config, node_client, cluster_id, &membership);
+    if (membership.type == MEMBERSHIP_UNKNOWN) {
+        snprintf(ret_reason, size, "%s%s", membership.stranger,
+                 *membership.stranger != '\0' ? " belongs to another cluster"
+                                              : "no leader of its cluster answers");
+        return -1;
+    }
+    return node_client_leave(node_client, membership.leader, &node,
+                             LEAVE_TIMEOUTS * (uint32_t)config->election_timeout, ret_reason, size);
+}
+
+int rejoin_prepare(const struct config *config, struct node_client *node_client, char *error_text,
+                   size_t error_text_size)
+{
+    const char *loss = config->rejoin ? datadir_loss(config->data_dir, config->cold_dir) : NULL;
+    char path[PATH_MAX], reason[384];
+    uint64_t cluster_id;
+    if (loss == NULL) {
+        return 0;
+    }
+    snprintf(path, sizeof(path), "%s/node", config->data_dir);
+    if (replica_stored_cluster_id(path, config->node_id, &cluster_id, error_text,
+                                  error_text_size) != 0) {
+        return -1;
+    }
+    if (place_give_up(config, node_client, cluster_id, reason, sizeof(reason)) != 0) {
+        snprintf(error_text, error_text_size, "%s. The node keeps the rest, because %s", loss,
+                 reason);
+        return -1;
+    }
+    log_warning("this node deletes the rest of its data, and joins again",
+                LOG_TEXT("reason", loss));
+    return datadir_empty(config->data_dir, config->cold_dir, error_text, error_text_size);
+}
