@@ -2,9 +2,13 @@
  *
  * Only whole, checked parts are written, first to FILE.partial. At the end that is synced and gets its
  * name. If the connection breaks, or if the command is run again after an interruption, it goes on
- * with the next part, as long as the server has the snapshot. */
+ * with the next part, as long as the server has the snapshot.
+ *
+ * The backups of a folder share one partial file, so that killed runs leave no more than that. They never go on
+ * with it: its snapshot is older than the time in their name. */
 #include "backup/packer.h"
 #include "backup/reader.h"
+#include "cli/backup_folder.h"
 #include "cli/options.h"
 #include "cli/past.h"
 
@@ -26,6 +30,7 @@
 struct backup {
     struct cli *cli;
     const char *name;      /* For messages */
+    const char *folder;    /* NULL: the user has named the file */
     int fd;                /* Parts are written here */
     unsigned char *buffer; /* What has come of the next part, or of the head */
     size_t n;
@@ -253,7 +258,13 @@ static int backup_done(const struct backup *backup)
 {
     uint64_t revision = backup->head.as_of != 0 ? backup->head.as_of : backup->head.revision;
     if (backup->cli->json) {
-        printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64 "}\n", revision, backup->bytes);
+        printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64, revision, backup->bytes);
+        if (backup->folder != NULL) {
+            printf(",\"name\":\"%s\"", backup->name + strlen(backup->folder));
+        }
+        puts("}");
+    } else if (backup->folder != NULL) {
+        printf("revision %" PRIu64 " in %s\n", revision, backup->name);
     } else {
         printf("revision %" PRIu64 "\n", revision);
     }
@@ -275,12 +286,6 @@ static int backup_to_output(struct backup *backup)
 }
 
 /* ---- The file ---- */
-
-static int report_errno(const char *what)
-{
-    fprintf(stderr, "tierkv: %s: %s\n", what, strerror(errno));
-    return CLI_FAILED;
-}
 
 /* Finds what an interrupted run has left, and removes what is not whole. */
 static bool partial_take_up(struct backup *backup)
@@ -319,19 +324,27 @@ static bool parent_sync(const char *path)
 static int partial_finish(const struct backup *backup, const char *partial, const char *path)
 {
     if (fsync(backup->fd) != 0) {
-        return report_errno(partial);
+        return cli_report_errno(partial);
     }
-    return rename(partial, path) == 0 && parent_sync(path) ? CLI_OK : report_errno(path);
+    return rename(partial, path) == 0 && parent_sync(path) ? CLI_OK : cli_report_errno(path);
+}
+
+/* The last holder of the lock may have made the file a finished backup since it was opened here. */
+static bool partial_lock(int fd, const char *partial)
+{
+    struct stat opened, named;
+    return flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &opened) == 0 &&
+           stat(partial, &named) == 0 && opened.st_ino == named.st_ino;
 }
 
 static int backup_to_partial(struct backup *backup, const char *partial, const char *path)
 {
-    if (flock(backup->fd, LOCK_EX | LOCK_NB) != 0) {
+    if (!partial_lock(backup->fd, partial)) {
         fprintf(stderr, "tierkv: another command writes %s\n", partial);
         return CLI_FAILED;
     }
-    if (!partial_take_up(backup)) {
-        return report_errno(partial);
+    if (backup->folder != NULL ? ftruncate(backup->fd, 0) != 0 : !partial_take_up(backup)) {
+        return cli_report_errno(partial);
     }
     int code = backup->ended ? former_keys_write(backup) : backup_fetch(backup);
     if (code < 0) {
@@ -341,12 +354,13 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
         backup_forget(backup);
         code = ftruncate(backup->fd, 0) == 0 && lseek(backup->fd, 0, SEEK_SET) == 0
                    ? backup_fetch(backup)
-                   : report_errno(partial);
+                   : cli_report_errno(partial);
     }
     if (code == CLI_OK) {
         progress_show(backup, true);
         code = partial_finish(backup, partial, path);
-    } else if (backup->fault != NULL || !backup->has_head || code == CLI_REFUSED) {
+    } else if (backup->fault != NULL || !backup->has_head || code == CLI_REFUSED ||
+               backup->folder != NULL) {
         unlink(partial);
     } else {
         fprintf(stderr, "tierkv: %s is kept: the same command goes on there\n", partial);
@@ -360,22 +374,35 @@ static int backup_to_file(struct backup *backup, const char *path)
     char *partial = NULL;
     /* At the end the backup takes the place of what has this name: never of a device or a pipe. */
     if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
-        fprintf(stderr, "tierkv: %s is no regular file; - stands for standard output\n", path);
+        fprintf(stderr, "tierkv: %s is no regular file; %s\n", path,
+                S_ISDIR(status.st_mode) ? "end a folder with a slash"
+                                        : "- stands for standard output");
         return CLI_FAILED;
     }
-    if (asprintf(&partial, "%s.partial", path) < 0) {
+    if (asprintf(&partial, "%s.partial", backup->folder != NULL ? backup->folder : path) < 0) {
         return cli_no_memory();
     }
     int code;
     backup->fd = open(partial, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (backup->fd < 0) {
-        code = report_errno(partial);
+        code = cli_report_errno(partial);
     } else {
         code = backup_to_partial(backup, partial, path);
         close(backup->fd);
     }
     free(partial);
     return code;
+}
+
+static int backup_to_folder(struct backup *backup)
+{
+    static char path[PATH_MAX];
+    backup->name = path;
+    int code = backup_folder_prepare(backup->folder, path);
+    code = code == CLI_OK ? backup_to_file(backup, path) : code;
+    return code == CLI_OK && backup->cli->keep != 0
+               ? backup_folder_prune(backup->folder, path, backup->cli->keep)
+               : code;
 }
 
 /* ---- Checking ---- */
@@ -396,7 +423,7 @@ static int backup_check(const struct cli *cli, const char *path)
     const bool is_input = strcmp(path, "-") == 0;
     int fd = is_input ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return report_errno(path);
+        return cli_report_errno(path);
     }
     int rv = backup_reader_open(&reader, fd);
     if (rv == 0 && parts_check(&reader) && reader.head.as_of != 0) {
@@ -432,7 +459,13 @@ static int backup_check(const struct cli *cli, const char *path)
 int cli_run_backup(struct cli *cli, char **arguments, int n)
 {
     struct backup backup = {.cli = cli, .name = arguments[0]};
+    const char *slash = strrchr(arguments[0], '/');
+    backup.folder = slash != NULL && slash[1] == '\0' ? arguments[0] : NULL;
     (void)n;
+    if (cli->keep != 0 && (backup.folder == NULL || cli->check)) {
+        return cli_usage_error("--keep is for a backup into a FOLDER/, with a slash at its end",
+                               "");
+    }
     if (cli->check) {
         return backup_check(cli, arguments[0]);
     }
@@ -448,6 +481,8 @@ int cli_run_backup(struct cli *cli, char **arguments, int n)
     if (strcmp(arguments[0], "-") == 0) {
         backup.name = "standard output";
         code = backup_to_output(&backup);
+    } else if (backup.folder != NULL) {
+        code = backup_to_folder(&backup);
     } else {
         code = backup_to_file(&backup, arguments[0]);
     }

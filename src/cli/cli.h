@@ -42,7 +42,7 @@ struct cli {
     const char *endpoints;
     uint64_t timeout_ms;
     bool json, help, version, force, check, keys, prefix, initial;
-    uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease;
+    uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease, keep;
     const char *delimiter, *exec;
     const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
     bool follow, delete, skip;
@@ -77,6 +77,8 @@ const struct cli_verb *cli_verb_find(const char *name);
 
 /* Says on standard error what a TIERKV_ code means here and returns the exit code for it. */
 int cli_report(const struct cli *cli, int error);
+/* The same for errno after a call on this file. Returns CLI_FAILED. */
+int cli_report_errno(const char *path);
 
 int cli_run_auth(struct cli *cli, char **arguments, int n);
 int cli_run_backup(struct cli *cli, char **arguments, int n);

@@ -6,6 +6,7 @@
 #include "cli/options.h"
 #include "cli/screen.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,12 @@
 int cli_no_memory(void)
 {
     fputs("tierkv: out of memory\n", stderr);
+    return CLI_FAILED;
+}
+
+int cli_report_errno(const char *path)
+{
+    fprintf(stderr, "tierkv: %s: %s\n", path, strerror(errno));
     return CLI_FAILED;
 }
 

@@ -111,6 +111,8 @@ static const struct cli_option options[] = {
     {"lease", 0, "ID", KIND_NUMBER, AT(lease), "put", "The key ends with this lease."},
     {"check", 0, NULL, KIND_FLAG, AT(check), "backup",
      "Read FILE and verify each part of it, without a server."},
+    {"keep", 0, "N", KIND_NUMBER, AT(keep), "backup",
+     "After a backup into FOLDER/ has succeeded, remove all but the newest N there."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "members",
      "For remove and demote: go on even if the cluster loses its majority. For replace: go on even "
      "if the old member is alive."},

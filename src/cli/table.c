@@ -113,7 +113,13 @@ static const char backup_details[] =
     "\n"
     "Until it is complete, the file is called FILE.partial. If the command is interrupted,\n"
     "run it again: it goes on, unless the server has given up the snapshot (setting\n"
-    "backup-keep). Then it begins again. With - the backup goes to standard output.\n";
+    "backup-keep). Then it begins again. With - the backup goes to standard output.\n"
+    "\n"
+    "For scheduled backups name a folder, with a slash at its end. Each run starts a new file\n"
+    "there, named by the time in UTC: tierkv-20260102T030405.678Z.backup. --keep removes only\n"
+    "files with such names, so give each cluster its own folder.\n"
+    "\n"
+    "  tierkv backup /var/backups/tierkv/ --keep 7\n";
 
 static const char certificates_details[] =
     "  certificates init      Make an authority: ca.pem, and the secret ca.key.\n"
@@ -206,8 +212,8 @@ const struct cli_verb cli_verbs[] = {
     VERB("members", "[CHANGE]", 0, 6, cli_run_members,
          "List the members of the cluster, or change them.", .details = members_details,
          .actions = "add remove replace transfer promote demote"),
-    VERB("backup", "FILE", 1, 1, cli_run_backup, "Store the whole state of the cluster in a file.",
-         .details = backup_details),
+    VERB("backup", "FILE|FOLDER/", 1, 1, cli_run_backup,
+         "Store the whole state of the cluster in a file.", .details = backup_details),
     VERB("certificates", "ACTION", 1, INT_MAX, cli_run_certificates,
          "Make an authority, and certificates for TLS.", .details = certificates_details,
          .is_local = true, .actions = "init node client"),
