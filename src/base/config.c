@@ -229,6 +229,15 @@ static void source_describe(const struct loading *loading, const struct config *
     }
 }
 
+/* systemd names a service's directory in STATE_DIRECTORY, and so does the image. Unlike a flag in
+ * the unit, a default lets the file win. A list of several directories names none. */
+static const char *default_text(enum config_setting setting)
+{
+    const char *state =
+        setting == CONFIG_SETTING_data_dir ? environment_text("STATE_DIRECTORY") : NULL;
+    return state != NULL && strchr(state, ':') == NULL ? state : config_rows[setting].default_text;
+}
+
 /* The setting's text, by precedence. */
 static const char *text_find(const struct loading *loading, enum config_setting setting,
                              enum config_source *ret_source)
@@ -247,7 +256,7 @@ static const char *text_find(const struct loading *loading, enum config_setting 
     }
     if (text == NULL) {
         *ret_source = CONFIG_FROM_DEFAULT;
-        text = config_rows[setting].default_text;
+        text = default_text(setting);
     }
     return text;
 }

@@ -24,7 +24,7 @@ static const char foot[] =
     "\n"
     "A setting is a flag (--data-dir), an environment variable (TIERKV_DATA_DIR) or a\n"
     "line of the file (data_dir: /var/lib/tierkv). If several are given, the first of\n"
-    "these wins.\n"
+    "these wins. Under systemd, the default of data-dir is $STATE_DIRECTORY.\n"
     "SIZE takes KiB, MiB, GiB and TiB. TIME takes ms, s, m, h and d. LIST takes\n"
     "commas between its items.\n";
 
