@@ -78,6 +78,17 @@ static void tls_set(CURL *curl, const char *as)
     }
 }
 
+/* libcurl 7 spins while HTTP/2's flow control holds its upload back. */
+static int on_progress(void *sent_before, curl_off_t to_receive, curl_off_t received,
+                       curl_off_t to_send, curl_off_t sent)
+{
+    if (sent > 0 && sent < to_send && sent == *(curl_off_t *)sent_before) {
+        test_sleep_ms(2);
+    }
+    *(curl_off_t *)sent_before = sent;
+    return 0;
+}
+
 void http_run(const struct http_request *request, struct http_answer *ret_answer)
 {
     static const long versions[] = {
@@ -115,6 +126,10 @@ void http_run(const struct http_request *request, struct http_answer *ret_answer
     curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header);
     curl_easy_setopt(curl, CURLOPT_HEADERDATA, ret_answer);
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, request->follow ? 1L : 0L);
+    curl_off_t sent = 0;
+    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, request->version == HTTP_2 ? 0L : 1L);
+    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &sent);
     if (request->body != NULL) {
         size_t length = request->body_len != 0 ? request->body_len : strlen(request->body);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)length);
