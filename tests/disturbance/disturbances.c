@@ -123,6 +123,23 @@ static void replace(struct blow *blow)
     node_replace(blow->victim);
 }
 
+static void rejoin(struct blow *blow)
+{
+    const bool loses_cold = blow->disk == DISK_COLD || between(blow, 0, 1) == 0;
+
+    nodes_expect_ready();
+    node_rejoin(blow->victim, blow->disk == DISK_DATA, loses_cold, (unsigned)between(blow, 0, 2),
+                &blow->random);
+}
+
+static void leave(struct blow *blow)
+{
+    nodes_expect_ready();
+    node_leave(blow->victim);
+    expect_writes(blow, between(blow, 0, 1) == 0 ? BEYOND_TIERS_BYTES : SOME_BYTES);
+    node_return(blow->victim);
+}
+
 /* ---- The network ---- */
 
 static void isolate(struct blow *blow, unsigned directions)
@@ -236,6 +253,9 @@ static const struct disturbance {
     {"power cut of all nodes", power_cut_all, 1, false, 0},
     {"pause", pause_one, 2, true, 0},
     {"replaced node", replace, 1, false, 0},
+    {"lost volume, and rejoin", rejoin, 1, false, DISK_DATA},
+    {"lost cold disk, and rejoin", rejoin, 1, false, DISK_COLD},
+    {"node that leaves and returns", leave, 1, false, 0},
     {"partition", partition, 3, true, 0},
     {"one-way partition", partition_one_way, 2, true, 0},
     {"cut links", cut_links, 1, true, 0},
@@ -305,6 +325,7 @@ static void strike(const struct disturbance *disturbance, uint64_t seed)
 void disturbances_run(uint64_t seed, uint64_t duration_ms)
 {
     struct random random;
+    const bool is_released = nodes_predate_rejoin();
 
     random_init(&random, seed);
     /* The cold tier is in use from the beginning. */
@@ -312,7 +333,9 @@ void disturbances_run(uint64_t seed, uint64_t duration_ms)
     const uint64_t until_ms = clock_now_ms() + duration_ms;
     do {
         const struct disturbance *disturbance = draw(&random);
-        strike(disturbance, random_next(&random));
+        if (!is_released || (disturbance->run != rejoin && disturbance->run != leave)) {
+            strike(disturbance, random_next(&random));
+        }
     } while (clock_now_ms() < until_ms && !nodes_hang());
     nodes_expect_ready();
     expect_writes(&(struct blow){.name = "no disturbance"}, SOME_BYTES);

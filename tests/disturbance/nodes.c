@@ -113,6 +113,11 @@ uint64_t nodes_election_ms(void)
     return election_ms;
 }
 
+bool nodes_predate_rejoin(void)
+{
+    return cluster_logged(cluster, 0, " version=0.2.") > 0;
+}
+
 /* ---- Ends ---- */
 
 /* The line of the log since the last start that tells most about an end; or "". The caller frees it. */
@@ -141,7 +146,8 @@ static bool end_judge(size_t node, int status, int wanted)
     char *words = last_words(node), kind[120];
     const bool is_error = strncmp(words, "level=error", strlen("level=error")) == 0;
     const bool is_right = (status == wanted && (is_error || words[0] == '\0')) ||
-                          (status == EXIT_FAILURE && has_failed_disk && is_error);
+                          (status == EXIT_FAILURE && is_error &&
+                           (has_failed_disk || strstr(words, "The node keeps the rest") != NULL));
 
     if (is_right) {
         report_note("n%zu has ended with status %d %s", node, status, words);
@@ -385,6 +391,65 @@ void node_replace(size_t node)
         NODES_UNTIL(replacement_ask(node), "n%zu is replaced", node);
     }
     expect_ready(node);
+}
+
+/* n0 is the first of initial-cluster, and so has the chance to found a second cluster. */
+void node_rejoin(size_t node, bool loses_data, bool loses_cold, unsigned kills,
+                 struct random *random)
+{
+    node_kill(node);
+    node_excuse_history(node);
+    if (loses_data) {
+        disk_replace(disk_of(node, DISK_DATA));
+    }
+    if (loses_cold) {
+        disk_replace(disk_of(node, DISK_COLD));
+    }
+    flag_add(node, "--rejoin");
+    flag_add(node, "--initial-cluster=%s", cluster_endpoints(cluster));
+    for (node_start(node); kills > 0; kills--) {
+        nodes_sleep(random_below(random, 3 * election_ms));
+        node_kill(node);
+        node_start(node);
+    }
+    /* It ends if it finds no leader in time. */
+    NODES_UNTIL((node_start(node), probe(node, "/readyz") == 200), "n%zu rejoins", node);
+    cluster_node_drop_flags(cluster, node, "--rejoin");
+    cluster_node_drop_flags(cluster, node, "--initial-cluster=");
+}
+
+static bool observer_change(const char *verb)
+{
+    char path[64];
+
+    snprintf(path, sizeof(path), "/members/n%d/%s", VOTERS_N, verb);
+    admin.node = (admin.node + 1) % NODES_N;
+    return client_request(&admin, &(struct request){.method = "POST", .path = path, .body = ""}) ==
+           200;
+}
+
+void node_leave(size_t node)
+{
+    const size_t before = cluster_logged(cluster, node, "left the cluster");
+
+    node_kill(node);
+    flag_add(node, "--leave-on-stop");
+    node_start(node);
+    NODES_UNTIL(node >= VOTERS_N || observer_change("promote"), "the observer gets a vote");
+    nodes_expect_ready();
+    node_stop(node);
+    report_count(SECTION_JUDGED, "nodes that have left",
+                 cluster_logged(cluster, node, "left the cluster") - before);
+}
+
+void node_return(size_t node)
+{
+    node_start(node);
+    expect_ready(node);
+    NODES_UNTIL(observer_change("demote"), "the observer loses its vote");
+    node_kill(node);
+    cluster_node_drop_flags(cluster, node, "--leave-on-stop");
+    node_start(node);
 }
 
 /* Returns whether all have applied the same entries. */

@@ -1,7 +1,7 @@
 /* The cluster of a round, three voters and an observer, and its supervisor.
  *
  * Whenever the main thread waits here, it looks for nodes that have ended by themselves. Such an end
- * is a finding, and the node starts again. Only a node with a failed disk may stop, with status 1 and
+ * is a finding, and the node starts again. Only a node with a failed or lost disk may stop, with status 1 and
  * an error in its log. Main thread only. */
 #ifndef TIERKV_TESTS_DISTURBANCE_NODES_H
 #define TIERKV_TESTS_DISTURBANCE_NODES_H
@@ -23,6 +23,8 @@ void nodes_restore(const char *path);
 /* A client with all rights. */
 struct client *nodes_admin(void);
 uint64_t nodes_election_ms(void);
+/* Whether they run release 0.2, which lacks rejoin and leave-on-stop. */
+bool nodes_predate_rejoin(void);
 
 /* These do nothing if the node does not run. */
 void node_signal(size_t node, int signal);
@@ -33,6 +35,12 @@ void node_stop(size_t node);
 void node_start(size_t node);
 /* Gives the node new disks, and tells the cluster. */
 void node_replace(size_t node);
+/* The same for one disk or both, by the setting rejoin. The node is also killed so often meanwhile. */
+void node_rejoin(size_t node, bool loses_data, bool loses_cold, unsigned kills,
+                 struct random *random);
+/* Stops the node with leave-on-stop. Until node_return(), the observer has the vote of a voter that leaves. */
+void node_leave(size_t node);
+void node_return(size_t node);
 /* From now on the node may lose its history. Otherwise only a state transfer is a reason for that. */
 void node_excuse_history(size_t node);
 bool node_leads(size_t node);

@@ -122,6 +122,9 @@ static const struct rights_probe routes[] = {
     {.path = "/tiers/cost?quantile=7", MONITOR, .status = 400},
     {ASK("POST", "/join"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},
     {ASK("POST", "/observers"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},
+    {ASK("POST", "/leave"),
+     .body = "{'id':'nobody','httpAddr':'127.0.0.1:1','raftAddr':'127.0.0.1:2'}",
+     .needs = {{.rights = RIGHT_JOIN}}},
     {ASK("POST", "/members/nobody/promote"), ADMIN, .status = 404},
     {ASK("POST", "/transfer"), .body = "{'id':'n0'}", ADMIN},
     {.path = "/backup", ADMIN},
@@ -310,6 +313,7 @@ static void the_certificate_of_a_node_joins_only_under_its_own_name(void **state
 
     assert_int_equal(join_as(secure, "n0", "/join", "n0"), 200);
     assert_int_equal(join_as(secure, "n1", "/join", "n0"), 403);
+    assert_int_equal(join_as(secure, "n1", "/leave", "n0"), 403);
     assert_int_equal(join_as(secure, "n1", "/observers", "n0"), 403);
     assert_int_equal(join_as(secure, "n1", "/members/n0/replace", "n1"), 403);
     assert_int_equal(join_as(secure, "n1", "/join", "n1"), 409); /* The addresses are taken */

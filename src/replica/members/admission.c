@@ -137,8 +137,8 @@ static void data_judge(struct replica *replica, const struct preamble *preamble)
         return;
     }
     snprintf(reason + n, sizeof(reason) - (size_t)n,
-             ". Start it with --join%s and with data-dir and cold-dir empty, then replace %s by "
-             "itself: tierkv members replace",
+             ". Start it with --join%s and with data-dir and cold-dir empty, then run "
+             "tierkv members replace %s",
              replica->options.restored_cluster_id != 0 ? " instead of --restore" : "",
              replica->identity.name);
     replica_wrong_data_found(replica, reason);

@@ -87,7 +87,7 @@ static int name_is_taken(struct replica *replica, struct change *change,
     } else {
         change_explain(change,
                        "the node was the member %s but has lost its data: replace that member "
-                       "(POST /members/%.64s/replace), or join under another name",
+                       "(tierkv members replace %.64s), or join under another name",
                        present->name, present->name);
     }
     return REPLICA_CONFLICT;

@@ -1,0 +1,202 @@
+/* Nodes that leave by themselves, and nodes that take their place again after they have lost data. */
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/port.h"
+#include "lib/temp_folder.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static struct cluster *cluster;
+
+/* The node's data directory with a suffix. Valid until the next call. */
+static const char *path_of(size_t node, const char *suffix)
+{
+    static char path[512];
+    snprintf(path, sizeof(path), "%s%s", cluster_directory(cluster, node), suffix);
+    return path;
+}
+
+static void setting_add(size_t node, const char *name, const char *value)
+{
+    char flag[600];
+    snprintf(flag, sizeof(flag), "--%s=%s", name, value);
+    cluster_node_flag(cluster, node, flag);
+}
+
+static long leader_ask(const char *method, const char *path, const char *body)
+{
+    return http_status(
+        (struct http_request){.method = method,
+                              .address = cluster_address(cluster, cluster_wait_leader(cluster)),
+                              .path = path,
+                              .body = body});
+}
+
+static bool has_role(size_t node, const char *role)
+{
+    char text[128];
+    snprintf(text, sizeof(text), "\"%s\",\"role\":\"%s", cluster_raft_address(cluster, node), role);
+    return http_says(cluster_address(cluster, cluster_wait_leader(cluster)), "/members", 200, text);
+}
+
+/* As in a StatefulSet: all have the same settings, and the first three found the cluster. */
+static void start(size_t n, const char *flag)
+{
+    char founders[128];
+    cluster = cluster_new(n, (const char *[]){"--election-timeout=600ms", "--heartbeat=50ms",
+                                              "--memory-bytes=256MiB", "--log-cache-bytes=1MiB",
+                                              "--log-compression=false", flag, NULL});
+    snprintf(founders, sizeof(founders), "%s,%s,%s", cluster_address(cluster, 0),
+             cluster_address(cluster, 1), cluster_address(cluster, 2));
+    for (size_t i = 0; i < n; i++) {
+        setting_add(i, "initial-cluster", founders);
+        setting_add(i, "cold-dir", path_of(i, ".cold"));
+    }
+    cluster_restart(cluster);
+    WAIT_UNTIL(leader_ask("PUT", "/key/a", "acknowledged") == 200);
+    cluster_expect_agreement(cluster);
+}
+
+/* Starts the node again if it ends, as a service manager would. */
+static bool serves(size_t node)
+{
+    int status;
+    if (!cluster_node_running(cluster, node) || cluster_node_ended(cluster, node, &status)) {
+        cluster_node_start(cluster, node);
+    }
+    return http_get_status(cluster_address(cluster, node), "/readyz") == 200;
+}
+
+static void expect_return(size_t node)
+{
+    WAIT_UNTIL(serves(node) && has_role(node, "voter"));
+    cluster_expect_agreement(cluster);
+    assert_true(
+        http_says(cluster_address(cluster, node), "/key/a?level=stale", 200, "acknowledged"));
+}
+
+static void a_founder_that_loses_either_disk_or_both_takes_its_place_again(void **state)
+{
+    start(3, "--rejoin");
+    for (unsigned lost = 1; lost <= 3; lost++) {
+        cluster_node_kill(cluster, 0);
+        whole_file_write_text(path_of(0, "/notes"), "of the operator");
+        if (lost & 1) {
+            temp_folder_remove(path_of(0, ".cold"));
+        }
+        if (lost & 2) {
+            temp_folder_remove(path_of(0, ""));
+        }
+        expect_return(0);
+        assert_int_equal(access(path_of(0, "/notes"), F_OK) == 0, lost == 1);
+    }
+    assert_int_equal(cluster_logged(cluster, 0, "event=\"this node forms the cluster"), 1);
+    cluster_stop(cluster);
+}
+
+static void without_a_quorum_of_the_others_nothing_is_deleted(void **state)
+{
+    char cold[512];
+    start(3, "--rejoin");
+    cluster_node_kill(cluster, 1);
+    cluster_node_kill(cluster, 2);
+    snprintf(cold, sizeof(cold), "%s", path_of(2, ".cold"));
+    assert_int_equal(rename(cold, path_of(2, ".unmounted")), 0);
+    cluster_node_start(cluster, 2);
+    assert_int_equal(cluster_node_wait_exit(cluster, 2, WAIT_MS_MAX), 1);
+    cluster_wait_logged(cluster, 2, "The node keeps the rest", 1);
+    assert_int_equal(rename(path_of(2, ".unmounted"), cold), 0);
+    expect_return(2);
+    cluster_stop(cluster);
+}
+
+static void an_outdated_volume_joins_again(void **state)
+{
+    start(3, "--rejoin");
+    cluster_node_kill(cluster, 2);
+    WAIT_UNTIL(leader_ask("DELETE", "/members/n2", NULL) != 0 && !has_role(2, ""));
+    expect_return(2);
+
+    /* The cluster gets to know the node with other volumes, and then the first ones return. */
+    for (int i = 0; i < 2; i++) {
+        cluster_node_kill(cluster, 2);
+        setting_add(2, "data-dir", path_of(2, i == 0 ? ".second" : ""));
+        setting_add(2, "cold-dir", path_of(2, i == 0 ? ".second.cold" : ".cold"));
+        expect_return(2);
+    }
+    cluster_stop(cluster);
+}
+
+static void another_node_with_the_same_name_takes_no_place_and_says_why(void **state)
+{
+    char address[32], body[256];
+    start(3, "--rejoin");
+    snprintf(body, sizeof(body), "{\"id\":\"n2\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}",
+             cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
+    WAIT_UNTIL(leader_ask("POST", "/leave", body) == 409); /* It is alive */
+    cluster_node_kill(cluster, 2);
+    snprintf(address, sizeof(address), "127.0.0.1:%u", port_free());
+    setting_add(2, "raft-listen", address);
+    setting_add(2, "data-dir", path_of(2, ".second"));
+    setting_add(2, "cold-dir", path_of(2, ".second.cold"));
+    cluster_node_start(cluster, 2);
+    WAIT_UNTIL(http_says(cluster_address(cluster, 2), "/readyz", 503, "n2 has other addresses"));
+    assert_true(has_role(2, "voter"));
+    cluster_stop(cluster);
+}
+
+static void scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data(void **state)
+{
+    start(5, "--leave-on-stop");
+    cluster_node_stop(cluster, 1);
+    assert_true(has_role(1, "voter")); /* A founder stays */
+    expect_return(1);
+    WAIT_UNTIL(leader_ask("POST", "/transfer", "{\"id\":\"n4\"}") == 200);
+    cluster_node_stop(cluster, 4);
+    cluster_node_stop(cluster, 3);
+    assert_false(has_role(3, "") || has_role(4, ""));
+
+    /* Two of five would have no quorum. The log in memory is much shorter than these writes. */
+    static char value[256 << 10];
+    const size_t leader = cluster_wait_leader(cluster);
+    const uint64_t term = cluster_status_number(cluster, leader, "term");
+    memset(value, 'v', sizeof(value) - 1);
+    cluster_node_kill(cluster, (leader + 1) % 3);
+    for (int i = 0; i < 40; i++) {
+        WAIT_UNTIL(leader_ask("PUT", "/key/b", value) == 200);
+        if (i == 0) {
+            expect_return((leader + 1) % 3);
+        }
+    }
+    expect_return(3);
+    if (cluster_status_number(cluster, leader, "term") ==
+        term) { /* Only this leader has kept its log */
+        assert_int_equal(cluster_logged(cluster, 3, "state is being fetched"), 0);
+    }
+
+    cluster_node_kill(cluster, 2);
+    WAIT_UNTIL(leader_ask("DELETE", "/members/n2", NULL) != 0 && !has_role(2, ""));
+    cluster_node_stop(cluster, 3);
+    cluster_wait_logged(cluster, 3, "the last 3 voters stay", 1);
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_founder_that_loses_either_disk_or_both_takes_its_place_again,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(without_a_quorum_of_the_others_nothing_is_deleted,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(an_outdated_volume_joins_again, cluster_teardown),
+        cmocka_unit_test_teardown(another_node_with_the_same_name_takes_no_place_and_says_why,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data,
+                                  cluster_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
