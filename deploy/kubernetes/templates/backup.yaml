@@ -1,0 +1,28 @@
+{{- if .Values.backup.schedule }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .Release.Name }}-backup
+  labels: {{- include "tierkv.labels" . | nindent 4 }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      template:
+        spec:
+          restartPolicy: Never # A failed pod stays, with its log
+          {{- include "tierkv.pod" . | nindent 10 }}
+            - name: backups
+              {{- toYaml .Values.backup.volume | nindent 14 }}
+          containers:
+            - name: backup
+              command: [/usr/bin/tierkv, backup, /backups/, --keep={{ int .Values.backup.keep }}, --timeout=1m]
+              {{- include "tierkv.container" . | nindent 14 }}
+              resources: {{ toJson .Values.jobResources }}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+                {{- if .Values.tls.enabled }}
+                - {name: admin, mountPath: /tls/admin}
+                {{- end }}
+{{- end }}

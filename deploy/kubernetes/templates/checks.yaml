@@ -1,0 +1,23 @@
+{{- /* The rules that need more words than values.schema.json has. */}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
+  {{- fail "the release's name goes into host names: use a letter, then up to 39 letters, digits and hyphens" }}
+{{- end }}
+{{- if not (has (int .Values.replicas) (list 3 5 7)) }}
+  {{- fail "replicas must be 3, 5 or 7: the first three pods never leave the quorum, and an even number tolerates no more failures" }}
+{{- end }}
+{{- if ne (empty .Values.tls.nodeSecret) (empty .Values.tls.adminSecret) }}
+  {{- fail "set both tls.nodeSecret and tls.adminSecret, or neither: they need the same CA" }}
+{{- end }}
+{{- if and .Values.backup.schedule (not .Values.backup.volume) }}
+  {{- fail "backup.schedule needs backup.volume, such as {persistentVolumeClaim: {claimName: backups}}" }}
+{{- end }}
+{{- if and .Values.restore.file (not (or .Values.restore.volume .Values.backup.volume)) }}
+  {{- fail "restore.file needs restore.volume or backup.volume, where the file is" }}
+{{- end }}
+{{- $reserved := list "node-id" "data-dir" "cold-dir" "http-listen" "http-address" "raft-listen" "raft-address"
+  "etcd-listen" "metrics-listen" "join" "initial-cluster" "observer" "restore" "force-new-cluster" }}
+{{- range keys .Values.settings }}
+  {{- if has (replace "_" "-" .) $reserved }}
+    {{- fail (printf "settings.%s is not allowed: the chart decides how the pods form their cluster" .) }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,146 @@
+{{- /* A StatefulSet and a disruption budget for the voters, and the same for the observers. */}}
+{{- range $role, $count := dict "voter" .Values.replicas "observer" .Values.observers }}
+{{- with and $count $ }}
+{{- $votes := eq $role "voter" }}
+{{- $name := print .Release.Name (ternary "" "-observer" $votes) }}
+{{- $labels := print (include "tierkv.labels" .) "\napp.kubernetes.io/component: " $role | fromYaml | toJson }}
+{{- $scheme := include "tierkv.scheme" . | upper }}
+{{- $restores := and $votes .Values.restore.file }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{ $labels }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ $labels }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{ $labels }}
+spec:
+  replicas: {{ $count }}
+  serviceName: {{ .Release.Name }}-nodes
+  podManagementPolicy: Parallel # No pod is ready without a quorum
+  selector:
+    matchLabels: {{ $labels }}
+  template:
+    metadata:
+      labels: {{ $labels }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      terminationGracePeriodSeconds: 80 # preStop, drain-timeout, 10 s to leave, and a minute to flush
+      affinity:
+        {{- with .Values.affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector:
+                  matchLabels: {{ $labels }}
+            {{- end }}
+        {{- end }}
+      {{- include "tierkv.pod" . | nindent 6 }}
+        {{- if .Values.tls.enabled }}
+        - name: node
+          secret:
+            secretName: {{ .Values.tls.nodeSecret | default (print .Release.Name "-node") }}
+            defaultMode: 0440
+        {{- end }}
+        {{- if $restores }}
+        - name: backups
+          {{- .Values.restore.volume | default .Values.backup.volume | toYaml | nindent 10 }}
+        {{- end }}
+      containers:
+        - name: tierkv
+          {{- include "tierkv.container" . | nindent 10 }}
+            - {name: TIERKV_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: TIERKV_DATA_DIR, value: /data}
+            - {name: TIERKV_COLD_DIR, value: /cold}
+            - {name: TIERKV_HTTP_LISTEN, value: "0.0.0.0:8091"}
+            - {name: TIERKV_RAFT_LISTEN, value: "0.0.0.0:8089"}
+            - {name: TIERKV_ETCD_LISTEN, value: "0.0.0.0:2379"}
+            - {name: TIERKV_METRICS_LISTEN, value: "0.0.0.0:8093"}
+            - {name: TIERKV_HTTP_ADDRESS, value: "$(TIERKV_NODE_ID).{{ include "tierkv.domain" . }}:8091"}
+            - {name: TIERKV_RAFT_ADDRESS, value: "$(TIERKV_NODE_ID).{{ include "tierkv.domain" . }}:8089"}
+            - {name: TIERKV_INITIAL_CLUSTER, value: {{ include "tierkv.founders" . | quote }}}
+            - {name: TIERKV_JOIN, valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-join, key: join}}}
+            - {name: TIERKV_OBSERVER, value: {{ not $votes | quote }}}
+            - {name: TIERKV_REJOIN, value: "true"}
+            - {name: TIERKV_LEAVE_ON_STOP, value: "true"}
+            - {name: TIERKV_FORWARD, value: "true"}
+            {{- if .Values.tls.enabled }}
+            - {name: TIERKV_TLS_AUTHORITY, value: /tls/node/ca.crt}
+            - {name: TIERKV_TLS_CERTIFICATE, value: /tls/node/tls.crt}
+            - {name: TIERKV_TLS_KEY, value: /tls/node/tls.key}
+            {{- else }}
+            - {name: TIERKV_INSECURE, value: "true"}
+            {{- end }}
+            {{- if $restores }}
+            - {name: TIERKV_RESTORE, value: {{ print "/backups/" .Values.restore.file | quote }}}
+            {{- end }}
+          {{- with .Values.settings }}
+          args:
+            {{- range $setting, $value := . }}
+            {{- /* Helm would print a million as 1e+06. */}}
+            {{- $text := ternary (toJson $value) (join "," $value) (kindIs "float64" $value) }}
+            - {{ printf "--%s=%s" (replace "_" "-" $setting) $text | quote }}
+            {{- end }}
+          {{- end }}
+          ports:
+            - {name: client, containerPort: 8091}
+            - {name: etcd, containerPort: 2379}
+            - {name: raft, containerPort: 8089}
+            - {name: metrics, containerPort: 8093}
+          readinessProbe:
+            httpGet: {path: /readyz, port: client, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          {{- if not $restores }} {{- /* A node closes its ports while it restores, however long that takes. */}}
+          startupProbe:
+            httpGet: {path: /livez, port: client, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: {path: /livez, port: client, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
+            failureThreshold: 9
+          {{- end }}
+          lifecycle:
+            preStop:
+              sleep: {seconds: 3} # Until the Service sends no new connections
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: cold, mountPath: /cold}
+            {{- if .Values.tls.enabled }}
+            - {name: node, mountPath: /tls/node}
+            - {name: admin, mountPath: /tls/admin}
+            {{- end }}
+            {{- if $restores }}
+            - {name: backups, mountPath: /backups, readOnly: true}
+            {{- end }}
+  volumeClaimTemplates:
+    {{- range $volume, $claim := .Values.storage }}
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: {{ $volume }}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $claim.class }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ $claim.size }}}
+    {{- end }}
+{{- end }}
+{{- end }}

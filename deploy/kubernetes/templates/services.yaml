@@ -1,0 +1,33 @@
+# Gives each pod its host name. The nodes must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-nodes
+  labels: {{- include "tierkv.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "tierkv.labels" . | nindent 4 }}
+  ports:
+    - {name: client, port: 8091}
+    - {name: etcd, port: 2379}
+    - {name: raft, port: 8089}
+    - {name: metrics, port: 8093}
+{{- range $role, $count := dict "voter" .Values.replicas "observer" .Values.observers }}
+{{- if $count }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $.Release.Name }}{{ if eq $role "observer" }}-observer{{ end }}
+  labels: {{- include "tierkv.labels" $ | nindent 4 }}
+  annotations: {{ toJson $.Values.service.annotations }}
+spec:
+  type: {{ $.Values.service.type }}
+  selector: {{- include "tierkv.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: {{ $role }}
+  ports:
+    - {name: client, port: 8091}
+    - {name: etcd, port: 2379}
+{{- end }}
+{{- end }}

@@ -1,0 +1,64 @@
+# docs/kubernetes.md explains the tasks. All objects are named after the release.
+
+image:
+  repository: localhost/tierkv # deploy/package builds the image; push it to your registry
+  tag: "" # If empty, the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # Such as [{name: registry}]
+
+replicas: 3 # Voters: 3, 5 or 7
+observers: 0 # Read replicas without a vote: 0 to 25
+
+# Two claims for each pod. An empty class means the default class. Kubernetes forbids later changes.
+storage:
+  data: {class: "", size: 16Gi} # SSD: the log, the index, and values up to the setting warm-bytes
+  cold: {class: "", size: 64Gi} # Hard disk: all other values, and the history
+
+# Any of docs/settings.md, such as "warm-bytes: 8GiB". A change restarts the pods one at a time.
+settings: {}
+
+tls:
+  enabled: true # If false, there is no administrator either: every pod may read and change everything
+  days: 730 # Lifetime of the certificates of the nodes and of root. The CA has ten years
+  extraHosts: [] # More DNS names by which clients reach the nodes
+  # Your own Secrets with tls.crt, tls.key and ca.crt. Required with `helm template` and Argo CD.
+  nodeSecret: ""
+  adminSecret: ""
+
+backup:
+  schedule: "" # Such as "0 3 * * *". If empty, there are no backups
+  keep: 7
+  volume: {} # Any volume source, such as {persistentVolumeClaim: {claimName: backups}}
+
+restore:
+  file: "" # A backup in the volume, from which a cluster with empty claims starts
+  volume: {} # If empty, backup.volume. All voters mount it
+
+service:
+  type: ClusterIP
+  annotations: {}
+clusterDomain: cluster.local
+
+# For voters and observers. A node sizes its hot tier from the memory limit.
+resources:
+  requests: {cpu: 100m, memory: 1Gi}
+  limits: {memory: 1Gi}
+affinity: {} # If empty, the pods prefer different machines and zones
+podAnnotations: {}
+
+# For the jobs that add the administrator and make backups.
+jobResources:
+  requests: {cpu: 50m, memory: 64Mi}
+  limits: {memory: 256Mi}
+
+# For all pods.
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
