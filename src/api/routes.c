@@ -165,7 +165,8 @@ static bool error_answer(h2o_req_t *req, struct loop *loop, int status, const ch
                              etcd_answer_error(req, loop, status, code, message));
 }
 
-const struct http_api api_routes = {.table_of = table_of, .answer_error = error_answer};
+const struct http_api api_routes = {
+    .table_of = table_of, .answer_error = error_answer, .open_page = status_open_page};
 
 static bool probe_admit(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
 {
@@ -181,5 +182,7 @@ static bool probe_admit(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
     return false;
 }
 
-const struct http_api api_probes = {
-    .table_of = table_of, .admit = probe_admit, .answer_error = error_answer};
+const struct http_api api_probes = {.table_of = table_of,
+                                    .admit = probe_admit,
+                                    .answer_error = error_answer,
+                                    .open_page = status_open_page};

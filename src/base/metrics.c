@@ -77,7 +77,7 @@ void metrics_observe(enum metrics_histogram histogram, uint64_t latency_us)
 
 /* ----------------------------------------------------------------------------------- exposition */
 
-static void exposition_add(struct metrics_text *text, const char *line)
+void metrics_text_add(struct metrics_text *text, const char *line)
 {
     size_t n = strlen(line);
     if (n > text->capacity - text->length) {
@@ -112,9 +112,9 @@ static void family_begin(struct metrics_text *text, const char *name, const char
     char help_line[1024];
     n = snprintf(help_line, sizeof(help_line), "# HELP %.*s %s\n", family_len, name, help);
     if (n < (int)sizeof(help_line)) {
-        exposition_add(text, help_line);
+        metrics_text_add(text, help_line);
     }
-    exposition_add(text, line);
+    metrics_text_add(text, line);
 }
 
 static void sample_add(struct metrics_text *text, const char *name, uint64_t value)
@@ -122,7 +122,7 @@ static void sample_add(struct metrics_text *text, const char *name, uint64_t val
     char line[1024];
     int n = snprintf(line, sizeof(line), "%s %llu\n", name, (unsigned long long)value);
     if (n < (int)sizeof(line)) {
-        exposition_add(text, line);
+        metrics_text_add(text, line);
     }
 }
 
@@ -178,7 +178,7 @@ static void histogram_render(struct metrics_text *text, enum metrics_histogram h
     }
     part_name(part, sizeof(part), name, "_sum", "");
     snprintf(line, sizeof(line), "%s %.6f\n", part, (double)sum_us / 1e6);
-    exposition_add(text, line);
+    metrics_text_add(text, line);
     part_name(part, sizeof(part), name, "_count", "");
     sample_add(text, part, count);
 }
@@ -201,6 +201,6 @@ void metrics_render_one(struct metrics_text *text, const char *name, const char 
     /* With 15 digits, counters are exact up to 10^15, and fractions show no rounding errors. */
     int n = snprintf(line, sizeof(line), "%s %.15g\n", name, value);
     if (n < (int)sizeof(line)) {
-        exposition_add(text, line);
+        metrics_text_add(text, line);
     }
 }

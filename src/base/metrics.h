@@ -97,6 +97,7 @@
       "Time from a write request to its answer")                                                   \
     X(METRIC_CONSISTENT_READ_LATENCY, "tierkv_consistent_read_latency_seconds",                    \
       "Time from a consistent read request to its answer")                                         \
+    X(METRIC_FSYNC_LATENCY, "tierkv_raft_fsync_seconds", "Time of a synced write to the Raft log") \
     X(METRIC_GRPC_LATENCY, "tierkv_grpc_latency_seconds",                                          \
       "Time from a call of gRPC with one message to its answer")                                   \
     X(METRIC_READ_LATENCY_HOT, "tierkv_read_latency_seconds{tier=\"hot\"}", METRIC_READ_HELP)      \
@@ -131,6 +132,10 @@ struct metrics_text {
     char *base;
     size_t length, capacity;
 };
+void metrics_text_add(struct metrics_text *text, const char *line);
+
+#define METRICS_CONTENT_TYPE "text/plain; version=0.0.4; charset=utf-8"
+
 void metrics_render(struct metrics_text *text);
 /* Adds one sample of a figure that another module owns. `type` is "gauge" or "counter". The name
  * may have labels: NAME{label="value"}. HELP and TYPE precede the first sample of a NAME, so that

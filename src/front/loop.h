@@ -49,6 +49,7 @@ struct http_server {
         pthread_mutex_t mutex;
         struct throttle *throttle; /* NULL: there is no limit */
     } handshakes;
+    struct metrics_port *metrics_port; /* NULL: there is none */
     size_t n_loops;
     struct loop *loops;
 };

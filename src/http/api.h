@@ -2,6 +2,7 @@
 #ifndef TIERKV_HTTP_API_H
 #define TIERKV_HTTP_API_H
 
+#include "base/metrics.h"
 #include "http/route.h"
 
 struct http_api {
@@ -13,6 +14,9 @@ struct http_api {
      * are JSON, and nothing was sent. May be NULL */
     bool (*answer_error)(h2o_req_t *req, struct loop *loop, int status, const char *code,
                          const char *message);
+    /* Writes a page of metrics_listen, on the thread of that port, and returns its status. */
+    int (*open_page)(struct http_server *server, const char *path, const char *query,
+                     struct metrics_text *body);
 };
 
 #endif

@@ -2,6 +2,8 @@
  * later on, as under a shortage of memory, the thread takes over for good. */
 #include "log/writer.h"
 
+#include "base/clock.h"
+#include "base/metrics.h"
 #include "log/worker.h"
 
 #include <assert.h>
@@ -22,6 +24,7 @@ struct log_writer {
     const unsigned char *buffer;
     size_t bytes;
     bool under_way;
+    uint64_t begun_us;
 };
 
 /* ---- Through a thread ---- */
@@ -157,6 +160,7 @@ int log_writer_begin(struct log_writer *writer, int fd, uint64_t offset, const v
     writer->offset = offset;
     writer->buffer = buffer;
     writer->bytes = bytes;
+    writer->begun_us = clock_now_us();
     int error = 0;
     if (writer->worker != NULL) {
         log_worker_begin(writer->worker, &writer->job);
@@ -173,5 +177,8 @@ int log_writer_result(struct log_writer *writer, bool wait)
     int error = writer->worker != NULL ? log_worker_result(writer->worker, &writer->job, wait)
                                        : ring_result(writer, wait);
     writer->under_way = error == -EINPROGRESS;
+    if (error == 0) {
+        metrics_observe(METRIC_FSYNC_LATENCY, clock_now_us() - writer->begun_us);
+    }
     return error;
 }

@@ -549,6 +549,8 @@ static void on_housekeeping(uv_timer_t *timer)
         return;
     }
     health_check(replica);
+    roll_call_turn(&replica->roll_call, &replica->status.published,
+                   replica->options.election_timeout_ms);
     leases_turn(replica);
     locks_turn(replica);
     hint_relay_turn(replica);

@@ -15,6 +15,7 @@
 #include "replica/forward/server.h"
 #include "replica/health/catch_up.h"
 #include "replica/health/health.h"
+#include "replica/health/roll_call.h"
 #include "replica/hint_relay.h"
 #include "replica/history_feed.h"
 #include "replica/lease/leases.h"
@@ -75,6 +76,7 @@ struct replica {
     struct confirm confirm;           /* Changes of users and roles, until all members have them */
     struct catch_up catch_up;         /* Whether this node has applied what was committed */
     struct health health;             /* Whether this node can take writes */
+    struct roll_call roll_call;       /* Which peers do not answer the leader */
     struct leases leases;             /* How long the leases of keys still last */
     struct locks locks;               /* Writes that wait for a lock */
     struct session_orphans orphans;   /* Keys of sessions that have ended */

@@ -107,6 +107,7 @@ static void fill_member(const struct replica *replica, const struct raft_server 
                                                   : REPLICA_MEMBER_SPARE;
     raft_index match = 0;
     if (replica->driver.raft.state == RAFT_LEADER) {
+        member->answers = driver_peer_answers(&replica->driver, server->id);
         if (server->id == replica->driver.raft.id) {
             match = replica->driver.raft.last_stored;
         } else if (raft_match_index(&replica->driver.raft, server->id, &match) != 0) {
@@ -172,7 +173,10 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->elections = driver->elections;
     history_feed_status(replica, status);
     for (unsigned i = 0; i < configuration->n && status->n_members < REPLICA_MEMBERS_MAX; i++) {
-        fill_member(replica, &configuration->servers[i], &status->members[status->n_members++]);
+        struct replica_member *member = &status->members[status->n_members++];
+        fill_member(replica, &configuration->servers[i], member);
+        status->n_voters += member->role == REPLICA_MEMBER_VOTER;
+        status->n_voters_answering += member->role == REPLICA_MEMBER_VOTER && member->answers;
     }
 }
 

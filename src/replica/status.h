@@ -30,6 +30,7 @@ struct replica_member {
     /* Only the leader knows the following; elsewhere 0: */
     uint64_t match_index;
     uint64_t last_contact_ms; /* Time since its last message; UINT64_MAX: none yet */
+    bool answers;             /* It is the leader, or was heard within an election timeout */
     bool too_far_behind;      /* Needs a state transfer. The leader and the node itself know this */
 };
 
@@ -84,6 +85,7 @@ struct replica_status {
         proposed_log_bytes; /* Counters: bytes of entries before and after compression */
     uint64_t history_bytes, history_oldest; /* 0: this node keeps no history */
     bool history_failing;                   /* It cannot be read and written; the log says why */
+    size_t n_voters, n_voters_answering;    /* Only the leader knows who answers */
     size_t n_members;
     struct replica_member members[REPLICA_MEMBERS_MAX];
 };

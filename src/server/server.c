@@ -7,6 +7,7 @@
 #include "http/h2o/guard.h"
 #include "security/logins.h"
 #include "server/handshake.h"
+#include "server/metrics_port.h"
 #include "server/patrol.h"
 #include "server/thread.h"
 
@@ -146,6 +147,10 @@ int http_server_start(const struct http_server_options *options, struct http_ser
             goto fail;
         }
     }
+    if (options->metrics_listen != NULL && *options->metrics_listen != '\0' &&
+        (server->metrics_port = metrics_port_start(server, error_text, error_text_size)) == NULL) {
+        goto fail;
+    }
     *ret_server = server;
     return 0;
 fail:
@@ -166,6 +171,8 @@ uint16_t http_server_etcd_port(const struct http_server *server)
 
 void http_server_stop(struct http_server *server, uint32_t drain_ms)
 {
+    metrics_port_stop(server->metrics_port);
+    server->metrics_port = NULL;
     ask_to_stop(server, drain_ms);
     logins_stop(server->logins);
     server->logins = NULL;

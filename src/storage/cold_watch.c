@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/metrics_system.h"
 #include "base/service.h"
 #include "tiers/cold_disk.h"
 
@@ -54,6 +55,13 @@ static void pause_unless(struct cold_watch *watch, const bool *stops, uint64_t m
     }
 }
 
+/* May hang with the disk. The folder of a disk that is gone would show the space of another. */
+static void space_measure(const char *directory, bool is_gone)
+{
+    struct statvfs fs;
+    metrics_disk_set(METRICS_DISK_COLD, !is_gone && statvfs(directory, &fs) == 0 ? &fs : NULL);
+}
+
 /* The last check comes after the request to stop. So a disk that has just begun to hang is noticed
  * before the engine closes. */
 static void *checker_run(void *argument)
@@ -71,6 +79,7 @@ static void *checker_run(void *argument)
         watch->checking = true;
         pthread_mutex_unlock(&watch->mutex);
         int error = tiers_cold_check(options->tiers, options->writes, text, sizeof(text));
+        space_measure(options->directory, error == TIERS_NOT_FOUND);
         pthread_mutex_lock(&watch->mutex);
         watch->checking = false;
         watch->looks = watch->idle_looks = 0;
@@ -185,6 +194,7 @@ struct cold_watch *cold_watch_start(const struct cold_watch_options *options)
     watch->options = *options;
     pthread_mutex_init(&watch->mutex, NULL);
     clock_condition_init(&watch->changed);
+    space_measure(options->directory, false);
     tiers_cold_watch(options->tiers);
     if (pthread_create(&watch->judge, NULL, judge_run, watch) != 0) {
         watch_free(watch);

@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/metrics.h"
+#include "base/metrics_system.h"
 #include "http/respond.h"
 #include "security/tls/tls.h"
 
@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 static json_t *hex(uint64_t value)
 {
@@ -171,57 +170,102 @@ static void render_history(struct metrics_text *text, const struct replica_statu
                        status->history_failing);
 }
 
-/* Under Prometheus' usual name, which `etcdctl check datascale` reads. */
-static void render_resident(struct metrics_text *text)
+static void render_identity(struct metrics_text *text, const char *member,
+                            const struct replica_status *status)
 {
-    char line[128];
-    FILE *file = fopen("/proc/self/statm", "re");
+    char name[160];
 
-    if (file == NULL) {
+    metrics_render_one(text, "tierkv_build_info{version=\"" TIERKV_VERSION "\"}", "gauge",
+                       "Version of the server", 1);
+    snprintf(name, sizeof(name), "tierkv_member_info{member=\"%s\",cluster_id=\"%016" PRIx64 "\"}",
+             member, status->cluster_id);
+    metrics_render_one(text, name, "gauge", "Name of this node, and its cluster", 1);
+}
+
+/* Omits the leader itself, and members that are still joining. */
+static void render_peer(struct metrics_text *text, const struct replica_status *status,
+                        const struct replica_member *member, const char *family, const char *help,
+                        uint64_t value)
+{
+    char name[160];
+
+    if (member->raft_id != status->leader_id && member->role != REPLICA_MEMBER_SPARE &&
+        *member->name != '\0') {
+        snprintf(name, sizeof(name), "%s{member=\"%s\",role=\"%s\"}", family, member->name,
+                 member->role == REPLICA_MEMBER_VOTER ? "voter" : "observer");
+        metrics_render_one(text, name, "gauge", help, (double)value);
+    }
+}
+
+static void render_members(struct metrics_text *text, const struct replica_status *status)
+{
+    const struct replica_member *end = status->members + status->n_members;
+
+    metrics_render_one(text, "tierkv_raft_voters", "gauge", "Members with a vote",
+                       (double)status->n_voters);
+    if (status->role != REPLICA_LEADER) {
         return;
     }
-    const char *pages = fgets(line, sizeof(line), file) != NULL ? strchr(line, ' ') : NULL;
-    if (pages != NULL) {
-        metrics_render_one(text, "process_resident_memory_bytes", "gauge",
-                           "Resident memory of the process, with mapped pages of the warm tier",
-                           strtod(pages, NULL) * (double)sysconf(_SC_PAGESIZE));
+    metrics_render_one(text, "tierkv_raft_voters_answering", "gauge",
+                       "Voters that answer this leader, itself included",
+                       (double)status->n_voters_answering);
+    for (const struct replica_member *member = status->members; member < end; member++) {
+        render_peer(text, status, member, "tierkv_peer_up",
+                    "1 if this leader has heard the peer within an election timeout",
+                    member->answers);
     }
-    fclose(file);
+    for (const struct replica_member *member = status->members; member < end; member++) {
+        render_peer(text, status, member, "tierkv_peer_lag_entries",
+                    "Committed log entries that the peer has not confirmed to this leader",
+                    status->commit_index > member->match_index
+                        ? status->commit_index - member->match_index
+                        : 0);
+    }
+}
+
+/* Anybody may read this on metrics_listen: no sample may name a key, a service or a user. */
+static void render_all(struct metrics_text *text, struct http_server *server)
+{
+    struct replica_status status;
+
+    replica_status(server->options.replica, &status);
+    metrics_render(text);
+    render_tiers(text, server->options.tiers);
+    render_raft(text, &status);
+    render_identity(text, server->options.name, &status);
+    render_members(text, &status);
+    render_obstacles(text, &status);
+    render_history(text, &status);
+    tls_metrics_render(server->options.tls, text);
+    metrics_render_one(text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
+                       (double)atomic_load(&server->waiters));
+    render_budget(text, server->budget);
+    metrics_system_render(text);
+    metrics_render_one(text, "tierkv_log_lines_dropped_total", "counter",
+                       "Log lines dropped because nothing read them in time",
+                       (double)log_dropped());
 }
 
 void metrics_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct metrics_text text = {0};
-    struct replica_status status;
-    char *copy;
 
-    replica_status(loop->server->options.replica, &status);
-    metrics_render(&text);
-    render_tiers(&text, loop->server->options.tiers);
-    render_raft(&text, &status);
-    render_obstacles(&text, &status);
-    render_history(&text, &status);
-    tls_metrics_render(loop->server->options.tls, &text);
-    metrics_render_one(&text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
-                       (double)atomic_load(&loop->server->waiters));
-    render_budget(&text, loop->server->budget);
-    render_resident(&text);
-    metrics_render_one(&text, "tierkv_log_lines_dropped_total", "counter",
-                       "Log lines dropped because nothing read them in time",
-                       (double)log_dropped());
-    copy = h2o_mem_alloc_pool(&req->pool, text.length + 1);
+    render_all(&text, loop->server);
+    char *copy = h2o_mem_alloc_pool(&req->pool, text.length + 1);
     if (text.length > 0) {
         memcpy(copy, text.base, text.length);
     }
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("text/plain; version=0.0.4; charset=utf-8"));
+                   H2O_STRLIT(METRICS_CONTENT_TYPE));
     free(text.base);
     respond_body(req, copy, text.length,
                  h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
 }
 
 /* ---- Health ---- */
+
+#define VERDICT_BYTES (REPLICA_REFUSAL_BYTES + 32)
 
 static void plain_ok(h2o_req_t *req, struct loop *loop)
 {
@@ -257,15 +301,13 @@ static enum replica_obstacle obstacle_excluded(const char *parameter, size_t n)
 
 /* Reads which obstacles the query excludes, as bits. Returns false if the query contains anything
  * else. */
-static bool excluded_parse(const h2o_req_t *req, unsigned *ret_excluded)
+static bool excluded_parse(h2o_iovec_t query, unsigned *ret_excluded)
 {
-    size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-
     *ret_excluded = 0;
-    while (at < req->path.len) {
-        const char *parameter = req->path.base + at;
-        const char *end = memchr(parameter, '&', req->path.len - at);
-        size_t n = end != NULL ? (size_t)(end - parameter) : req->path.len - at;
+    for (size_t at = 0; at < query.len;) {
+        const char *parameter = query.base + at;
+        const char *end = memchr(parameter, '&', query.len - at);
+        size_t n = end != NULL ? (size_t)(end - parameter) : query.len - at;
         enum replica_obstacle obstacle = obstacle_excluded(parameter, n);
         if (obstacle == REPLICA_OBSTACLES_N) {
             return false;
@@ -276,29 +318,41 @@ static bool excluded_parse(const h2o_req_t *req, unsigned *ret_excluded)
     return true;
 }
 
-void readyz_endpoint(h2o_req_t *req, struct loop *loop)
+/* Returns the status of /readyz. Unless that is 200, `ret_verdict` says why. */
+static int readiness(struct http_server *server, h2o_iovec_t query, char ret_verdict[VERDICT_BYTES])
 {
     struct replica_status status;
     unsigned excluded;
 
-    if (!excluded_parse(req, &excluded)) {
-        respond_error(req, loop, 400, "invalid_query",
-                      "/readyz takes exclude=REASON, with the reasons of tierkv_not_ready in "
-                      "/metrics",
-                      OUTCOME_NONE);
-        return;
+    if (!excluded_parse(query, &excluded)) {
+        snprintf(ret_verdict, VERDICT_BYTES,
+                 "/readyz takes exclude=REASON, with the reasons of tierkv_not_ready in /metrics");
+        return 400;
     }
-    replica_status(loop->server->options.replica, &status);
+    replica_status(server->options.replica, &status);
     for (enum replica_obstacle obstacle = 0; obstacle < REPLICA_OBSTACLES_N; obstacle++) {
         if (replica_is_held_up(&status, obstacle) && (excluded >> obstacle & 1) == 0) {
-            char message[sizeof(status.refusal) + 32];
-            snprintf(message, sizeof(message), "%s: %s", replica_obstacle_name(obstacle),
+            snprintf(ret_verdict, VERDICT_BYTES, "%s: %s", replica_obstacle_name(obstacle),
                      replica_obstacle_cause(&status, obstacle));
-            respond_unavailable(req, loop, "not_ready", message, OUTCOME_NONE);
-            return;
+            return 503;
         }
     }
-    plain_ok(req, loop);
+    return 200;
+}
+
+void readyz_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    char verdict[VERDICT_BYTES];
+    const int status =
+        readiness(loop->server, h2o_iovec_init(req->path.base + at, req->path.len - at), verdict);
+
+    if (status == 200) {
+        plain_ok(req, loop);
+    } else {
+        respond_error(req, loop, status, status == 400 ? "invalid_query" : "not_ready", verdict,
+                      OUTCOME_NONE);
+    }
 }
 
 void leader_endpoint(h2o_req_t *req, struct loop *loop)
@@ -322,4 +376,27 @@ void leader_endpoint(h2o_req_t *req, struct loop *loop)
         }
     }
     respond_unavailable(req, loop, "not_leader", message, OUTCOME_NONE);
+}
+
+/* ---- The port of metrics_listen ---- */
+
+int status_open_page(struct http_server *server, const char *path, const char *query,
+                     struct metrics_text *body)
+{
+    const bool is_readyz = strcmp(path, "/readyz") == 0;
+    char verdict[VERDICT_BYTES] = "ok";
+
+    if (strcmp(path, "/metrics") == 0) {
+        render_all(body, server);
+        return 200;
+    }
+    if (!is_readyz && strcmp(path, "/livez") != 0) {
+        metrics_text_add(body, "metrics_listen serves only /metrics, /livez and /readyz\n");
+        return 404;
+    }
+    const int status =
+        is_readyz ? readiness(server, h2o_iovec_init(query, strlen(query)), verdict) : 200;
+    metrics_text_add(body, verdict);
+    metrics_text_add(body, "\n");
+    return status;
 }

@@ -17,6 +17,7 @@
 
 #include "base/disk.h"
 #include "base/log.h"
+#include "base/metrics_system.h"
 #include "command/codec.h"
 
 #include <inttypes.h>
@@ -126,7 +127,9 @@ static void disk_look(struct replica *replica, uint64_t every_ms)
     health->looked_ms = now_ms;
     struct disk_room_look look = {.now_ms = now_ms + 1};
     struct statvfs fs;
-    if (statvfs(replica->options.directory, &fs) != 0) {
+    const bool tells = statvfs(replica->options.directory, &fs) == 0;
+    metrics_disk_set(METRICS_DISK_DATA, tells ? &fs : NULL);
+    if (!tells) {
         look.free_bytes =
             DISK_BYTES_UNKNOWN; /* If the disk does not tell, it does not count as full */
     } else if ((fs.f_files == 0 || fs.f_favail >= FILES_FREE_MIN) &&
