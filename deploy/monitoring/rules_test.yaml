@@ -1,0 +1,211 @@
+# promtool test rules rules_test.yaml
+# Each case lists all alerts that fire, so a second alert for the same cause fails it. Samples are a minute apart.
+rule_files: [rules.yaml]
+
+tests:
+  - name: a restart raises nothing, a dead voter one alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'up{job="tierkv", instance="b"}', values: '1 0 1 0x17'}
+      - {series: 'tierkv_peer_up{job="tierkv", instance="a", member="b", role="voter"}', values: '1 0 1 0x17'}
+      - {series: 'tierkv_peer_lag_entries{job="tierkv", instance="a", member="b", role="voter"}', values: '0 0 0 20000x17'}
+    promql_expr_test:
+      - expr: &firing count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVVoterDown", member="b"}', value: 1}
+
+  - name: an observer that is cut off is down, not also unready
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'tierkv_peer_up{job="tierkv", instance="a", member="b", role="observer"}', values: '0x20'}
+      - {series: 'tierkv_member_info{job="tierkv", instance="b", member="b"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="b", reason="no_leader"}', values: '1x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVObserverDown", member="b"}', value: 1}
+
+  - name: a healthy cluster hides no lost quorum of another
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a", cluster="x"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", cluster="x", reason="no_leader"}', values: '0x20'}
+      - {series: 'up{job="tierkv", instance="b", cluster="y"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="b", cluster="y", reason="no_leader"}', values: '1x20'}
+      - {series: 'tierkv_http_refused_total{job="tierkv", instance="b", cluster="y", reason="busy"}', values: '0+9x20'}
+      - {series: 'up{job="tierkv", instance="c", cluster="y"}', values: '0x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVQuorumLost", cluster="y"}', value: 1}
+
+  - name: a leader that cannot be scraped is no lost quorum
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'up{job="tierkv", instance="b"}', values: '0x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVScrapeFails", instance="b"}', value: 1}
+
+  - name: clusters are down if their targets fail or vanish
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a", namespace="x", service="kv"}', values: '1x20'}
+      - {series: 'up{job="tierkv", instance="b", namespace="x", service="other"}', values: '0x20'}
+      - {series: 'up{job="tierkv", instance="c", namespace="y", service="kv"}', values: '1 stale'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVDown", namespace="x", service="other"}', value: 1}
+          - {labels: '{alertname="TierKVDown", namespace="y", service="kv"}', value: 1}
+
+  - name: no target at all
+    interval: 1m
+    input_series: []
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="TierKVDown"}', value: 1}
+
+  - name: a member lags, and then needs a state transfer
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'tierkv_peer_lag_entries{job="tierkv", instance="a", member="b", role="voter"}', values: '20000x20'}
+      - {series: 'tierkv_member_info{job="tierkv", instance="b", member="b"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="b", reason="too_far_behind"}', values: '0x12 1x7'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="b", reason="catching_up"}', values: '0x12 1x7'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="TierKVMemberLags", member="b"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVNotReady", instance="b"}', value: 1}
+
+  - name: one disk with both folders fills up
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'tierkv_disk_size_bytes{job="tierkv", instance="a", disk="data"}', values: '100x20'}
+      - {series: 'tierkv_disk_size_bytes{job="tierkv", instance="a", disk="cold"}', values: '100x20'}
+      - {series: 'tierkv_disk_free_bytes{job="tierkv", instance="a", disk="data"}', values: '5x20'}
+      - {series: 'tierkv_disk_free_bytes{job="tierkv", instance="a", disk="cold"}', values: '5x20'}
+      - {series: 'tierkv_tiers_warm_free_bytes{job="tierkv", instance="a"}', values: '0x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_space"}', values: '0x10 1x9'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TierKVDiskLow", instance="a", disk="data"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVNotReady", instance="a"}', value: 1}
+
+  - name: free pages count, and a full cold disk explains the history
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_disk_size_bytes{job="tierkv", instance="a", disk="data"}', values: '100x20'}
+      - {series: 'tierkv_disk_size_bytes{job="tierkv", instance="a", disk="cold"}', values: '100x20'}
+      - {series: 'tierkv_disk_free_bytes{job="tierkv", instance="a", disk="data"}', values: '5x20'}
+      - {series: 'tierkv_disk_free_bytes{job="tierkv", instance="a", disk="cold"}', values: '0x10 50x9'}
+      - {series: 'tierkv_tiers_warm_free_bytes{job="tierkv", instance="a"}', values: '30x20'}
+      - {series: 'tierkv_history_failing{job="tierkv", instance="a"}', values: '1x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TierKVDiskLow", instance="a", disk="cold"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVHistoryFails", instance="a"}', value: 1}
+
+  - name: a slow disk explains slow writes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x30'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x30'}
+      - {series: 'tierkv_write_latency_seconds_bucket{job="tierkv", instance="a", le="0.5"}', values: '0x30'}
+      - {series: 'tierkv_write_latency_seconds_bucket{job="tierkv", instance="a", le="+Inf"}', values: '0+9x30'}
+      - {series: 'tierkv_raft_fsync_seconds_bucket{job="tierkv", instance="a", le="0.5"}', values: '0x30'}
+      - {series: 'tierkv_raft_fsync_seconds_bucket{job="tierkv", instance="a", le="+Inf"}', values: '0x15 9+9x14'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="TierKVWritesSlow", instance="a"}', value: 1}
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="TierKVFsyncSlow", instance="a"}', value: 1}
+
+  - name: an upgrade is left unfinished
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x370'}
+      - {series: 'tierkv_build_info{job="tierkv", instance="a", version="1"}', values: '1x370'}
+      - {series: 'tierkv_build_info{job="tierkv", instance="b", version="2"}', values: '1x370'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1h
+        exp_samples: []
+      - expr: *firing
+        eval_time: 365m
+        exp_samples:
+          - {labels: '{alertname="TierKVVersionsDiffer"}', value: 1}
+
+  - name: independent causes each raise their alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'tierkv_raft_elections_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_http_refused_total{job="tierkv", instance="a", reason="busy"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_check_late_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_tiers_scrub_damages_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_tls_reloads_total{job="tierkv", instance="a", result="failed"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_logins_total{job="tierkv", instance="a", result="slowed"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_audit_lines_lost_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_tiers_checksum_errors_total{job="tierkv", instance="a"}', values: '0x20'}
+      - {series: 'tierkv_tiers_keep_warm_over_budget{job="tierkv", instance="a"}', values: '0x5 1x14'}
+      - {series: 'tierkv_tls_expiry_timestamp_seconds{job="tierkv", instance="a"}', values: '1210200x20'}
+      - {series: 'tierkv_tls_expiry_timestamp_seconds{job="tierkv", instance="b"}', values: '1210200x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TierKVLeaderFlaps"}', value: 1}
+          - {labels: '{alertname="TierKVOverloaded", instance="a"}', value: 1}
+          - {labels: '{alertname="TierKVChecksLate", instance="a"}', value: 1}
+          - {labels: '{alertname="TierKVDataCorrupt", instance="a"}', value: 1}
+          - {labels: '{alertname="TierKVCertificateNotLoaded", instance="a", result="failed"}', value: 1}
+          - {labels: '{alertname="TierKVLoginsThrottled"}', value: 1}
+          - {labels: '{alertname="TierKVAuditLinesLost", instance="a"}', value: 1}
+          - {labels: '{alertname="TierKVKeepWarmTooLarge"}', value: 1}
+          - {labels: '{alertname="TierKVCertificateExpires"}', value: 1}
