@@ -11,6 +11,7 @@
 #include "cli/backup_folder.h"
 #include "cli/options.h"
 #include "cli/past.h"
+#include "common/progress.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +26,6 @@
 #include <zstd.h>
 
 #define BUFFER_BYTES (BACKUP_PART_HEAD_BYTES + ZSTD_COMPRESSBOUND(BACKUP_PART_BYTES))
-#define PROGRESS_MS  200
 
 struct backup {
     struct cli *cli;
@@ -38,7 +38,6 @@ struct backup {
     struct backup_head head;
     uint32_t parts;
     uint64_t bytes, plain_bytes;
-    uint64_t shown_ms;
     const char *fault; /* Why the stream was ended here; NULL: it was not */
     int cause;         /* errno of a write; 0: it is damaged */
 };
@@ -51,19 +50,6 @@ static int fault_report(const struct backup *backup)
 }
 
 /* ---- Parts ---- */
-
-static void progress_show(struct backup *backup, bool last)
-{
-    uint64_t now = cli_now_ms(CLOCK_MONOTONIC);
-    if (!isatty(STDERR_FILENO) || (!last && now - backup->shown_ms < PROGRESS_MS)) {
-        return;
-    }
-    backup->shown_ms = now;
-    uint64_t whole = backup->head.expected_bytes;
-    uint64_t share = last ? 100 : whole > 0 ? backup->plain_bytes * 100 / whole : 0;
-    dprintf(STDERR_FILENO, "\r%3" PRIu64 " %%  %.1f MiB%s", share > 99 && !last ? 99 : share,
-            (double)backup->bytes / (1 << 20), last ? "\n" : "");
-}
 
 static bool bytes_write(struct backup *backup, const unsigned char *bytes, size_t n)
 {
@@ -121,7 +107,8 @@ static bool piece_take(struct backup *backup, const struct backup_part_head *par
     good = good && bytes_write(backup, backup->buffer, backup->n);
     backup->n = 0;
     backup->fresh = backup->fresh || good;
-    progress_show(backup, false);
+    progress_show(backup->plain_bytes, backup->head.expected_bytes, "backup: %.1f MiB",
+                  PROGRESS_MIB(backup->bytes));
     return good;
 }
 
@@ -281,7 +268,6 @@ static int backup_to_output(struct backup *backup)
               stderr);
         return CLI_UNAVAILABLE;
     }
-    progress_show(backup, code == CLI_OK);
     return code;
 }
 
@@ -357,7 +343,6 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
                    : cli_report_errno(partial);
     }
     if (code == CLI_OK) {
-        progress_show(backup, true);
         code = partial_finish(backup, partial, path);
     } else if (backup->fault != NULL || !backup->has_head || code == CLI_REFUSED ||
                backup->folder != NULL) {
@@ -412,6 +397,8 @@ static bool parts_check(struct backup_reader *reader)
 {
     int more = 1;
     while (more > 0) {
+        progress_show(reader->plain_bytes, reader->head.expected_bytes, "check: %.1f MiB",
+                      PROGRESS_MIB(reader->bytes));
         more = backup_reader_next(reader);
     }
     return more == 0;

@@ -5,6 +5,7 @@
 #include "cli/options.h"
 #include "cli/past.h"
 #include "cli/rows.h"
+#include "common/progress.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -176,6 +177,7 @@ static int file_import(struct cli *cli, const char *path)
     int code = rows_open_file(&rows, cli, path);
     code = code == CLI_OK ? rows_next(&rows, &row) : code;
     while (code == CLI_OK && row != NULL) {
+        progress_show(rows.at, rows.page->n, "import: key %zu of %zu", rows.at, rows.page->n);
         uint64_t now = cli_now_ms(CLOCK_REALTIME);
         const struct tierkv_operation operation = {
             .key = row->key,

@@ -3,10 +3,12 @@
 #include "cli/rows.h"
 
 #include "client/row.h"
+#include "common/progress.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* As the server has it: a text, or {"key_base64":…}. */
 static void beginning_keep(void *context, const char *text)
@@ -32,7 +34,14 @@ static int keys_print(struct rows *rows)
         return cli_no_memory();
     }
     fputs(",\"keys\":[", stdout);
+    /* Only an export peeks. On a terminal its keys show the progress. */
+    const bool shows_progress = rows->options.peek && !isatty(STDOUT_FILENO);
+    uint64_t n_keys = 0, bytes = 0;
     for (const char *between = "\n"; row != NULL && code == CLI_OK; between = ",\n") {
+        if (shows_progress) {
+            bytes += row->key_len + row->value_len;
+            progress_show(0, 0, "export: key %" PRIu64 ", %.1f MiB", ++n_keys, PROGRESS_MIB(bytes));
+        }
         fputs(between, stdout);
         if (!row_print(stdout, row, NULL)) {
             return cli_no_memory();

@@ -5,6 +5,7 @@
 #include "cli/identity.h"
 #include "cli/options.h"
 #include "cli/screen.h"
+#include "common/progress.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -166,6 +167,7 @@ int main(int argc, char **argv)
     if (code == CLI_OK) {
         code = verb->run(&cli, argv + first, argc - first);
     }
+    progress_clear();
     tierkv_client_close(cli.client);
     identity_close(&cli);
     return code;

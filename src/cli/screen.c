@@ -1,6 +1,8 @@
 /* See screen.h. */
 #include "cli/screen.h"
 
+#include "common/progress.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +13,7 @@
 
 struct filter {
     int fd;
+    bool is_terminal;
     /* The start of a character, or a CR, whose rest is still to come */
     unsigned char held[CHARACTER_BYTES_MAX];
     size_t n_held;
@@ -87,6 +90,9 @@ static bool filter_flush(struct filter *filter)
 {
     const size_t n = filter->n_out;
     filter->n_out = 0;
+    if (filter->is_terminal) {
+        progress_clear();
+    }
     return screen_write_raw(filter->fd, filter->out, n);
 }
 
@@ -119,7 +125,9 @@ bool screen_open(void)
     if (out == NULL || err == NULL) {
         return false;
     }
-    setvbuf(out, NULL, isatty(STDOUT_FILENO) ? _IOLBF : _IOFBF, BUFSIZ);
+    output.is_terminal = isatty(STDOUT_FILENO);
+    errors.is_terminal = isatty(STDERR_FILENO);
+    setvbuf(out, NULL, output.is_terminal ? _IOLBF : _IOFBF, BUFSIZ);
     setvbuf(err, NULL, _IONBF, 0);
     stdout = out;
     stderr = err;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/service.h"
 #include "base/signals.h"
+#include "common/progress.h"
 #include "node/datadir.h"
 #include "storage/restore.h"
 #include "tiers/checkpoint.h"
@@ -177,6 +178,8 @@ static int state_read(void *context, void *bytes, size_t n)
         log_info("backup is being restored", LOG_TEXT("file", restore->file),
                  LOG_U64("bytes", restore->reader.bytes));
     }
+    progress_show(restore->reader.plain_bytes, restore->reader.head.expected_bytes,
+                  "restore: %.1f MiB", PROGRESS_MIB(restore->reader.bytes));
     if (restore->reader.at == restore->reader.n && signals_wait(0) == SIGNALS_STOP) {
         return SOURCE_STOPPED;
     }
@@ -279,6 +282,7 @@ static int state_restore(struct restore *restore, const struct datadir *datadir)
         rv = fail(restore, "%s %s", restore->file, restore->reader.error_text);
     }
     rv = rv == 0 ? state_bump_revision(restore, &next) : rv;
+    progress_clear();
     free(restore->key_and_value);
     datadir_next_free(&next);
     return rv == 0 ? datadir_next_commit(datadir, restore->error_text, restore->error_text_size)

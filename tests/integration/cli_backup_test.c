@@ -1,6 +1,7 @@
-/* tierkv backup into a folder. */
+/* tierkv backup into a folder, and the progress of commands that copy all data. */
 #include "backup_fixture.h"
 
+#include "lib/terminal.h"
 #include "lib/whole_file.h"
 
 #include <glob.h>
@@ -53,10 +54,57 @@ static void a_folder_keeps_the_newest_backups_and_all_other_files(void **state)
     cluster_stop(cluster);
 }
 
+/* The command shows the text on a terminal, and erases it. Elsewhere its standard error stays empty. */
+static void progress_expect(const struct cluster *cluster, const char *command, const char *text)
+{
+    static struct terminal terminal;
+    char line[128];
+    snprintf(line, sizeof(line), "exec \"$0\" -t 60s -e \"$1\" %s", command);
+    const char *const arguments[] = {"/bin/sh", "-c", line, TIERKV_PATH, cluster_endpoints(cluster),
+                                     NULL};
+    struct process_result result;
+    process_run(arguments, NULL, 0, 120000, &result);
+    assert_int_equal(result.status, 0);
+    assert_string_equal(result.errors, "");
+    process_result_free(&result);
+    terminal_open(arguments, &terminal);
+    terminal_await(&terminal, text);
+    terminal_await(&terminal, "\r          ");
+    assert_int_equal(terminal_close(&terminal), 0);
+}
+
+/* Each command reads the standard output of the one before, so that is clean. */
+static void only_a_terminal_shows_progress(void **state)
+{
+    static struct terminal terminal;
+    struct cluster *cluster = cluster_start(1, NULL);
+    assert_int_equal(chdir(temp_folder), 0);
+    TIERKV(0, "revision", cluster, "put", "a", "1");
+    TIERKV(0, "revision", cluster, "put", "b", "2");
+    progress_expect(cluster, "export >keys", "export: key 1");
+    progress_expect(cluster, "import keys", "import: key 1 of 2, 50 % (0:00)");
+    progress_expect(cluster, "backup - >state.tierkv", "backup: 0.0 MiB");
+    progress_expect(cluster, "backup --check state.tierkv", "check: 0.0 MiB");
+    cluster_stop(cluster);
+
+    terminal_open((const char *const[]){TIERKVD_PATH, "--data-dir", directory,
+                                        "--http-listen=127.0.0.1:0", "--raft-listen=127.0.0.1:0",
+                                        "--restore", file, NULL},
+                  &terminal);
+    terminal_await(&terminal, "restore: 0.0 MiB");
+    terminal_await(&terminal, "backup restored");
+    terminal_type(&terminal, "\003");
+    assert_int_equal(terminal_close(&terminal), 0);
+    cluster = cluster_restore(1);
+    assert_int_equal(cluster_logged(cluster, 0, "\r"), 0);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_folder_keeps_the_newest_backups_and_all_other_files),
+        TEST(only_a_terminal_shows_progress),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,6 +14,7 @@
 #include "cli/rows.h"
 
 #include "client/call.h"
+#include "common/progress.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -225,6 +226,8 @@ static int compare_once(struct copy *copy)
     code = code == CLI_OK ? emptiness_check(copy, &comparison) : code;
     while (code == CLI_OK && (comparison.there != NULL || comparison.here != NULL) &&
            !import_is_ended()) {
+        progress_show(0, 0, "import: %" PRIu64 " keys set, %" PRIu64 " deleted, %" PRIu64 " equal",
+                      copy->target.n_set, copy->target.n_deleted, copy->n_equal);
         code = key_step(copy, &comparison);
         code = code == CLI_OK ? leases_tend(copy) : code;
     }
@@ -232,6 +235,7 @@ static int compare_once(struct copy *copy)
         int flushed = target_flush(&copy->target);
         code = flushed != CLI_OK ? flushed : code;
     }
+    progress_clear();
     rows_close(&comparison.rows);
     free(comparison.last);
     if (code == CLI_OK && !import_is_ended()) {
