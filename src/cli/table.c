@@ -130,8 +130,12 @@ static const char certificates_details[] =
     "  certificates client NAME\n"
     "                         Make NAME.pem and NAME.key for the user NAME. The client\n"
     "                         root has all rights until the cluster has an administrator.\n"
+    "  certificates revoke NAME|FILE.pem\n"
+    "                         Add the certificate to the revocation list (CRL) in ca.pem.\n"
+    "                         Nodes refuse it for new connections once they have that file.\n"
     "\n"
-    "No server is asked. A certificate that was replaced stays valid until its end.\n";
+    "No server is asked. A certificate that was replaced stays valid until its end.\n"
+    "So if a key is lost, first revoke its certificate, and then use --renew.\n";
 
 static const char user_details[] =
     "  user add NAME          Add a user. Asks for its password, unless an option says otherwise.\n"
@@ -216,7 +220,7 @@ const struct cli_verb cli_verbs[] = {
          "Store the whole state of the cluster in a file.", .details = backup_details),
     VERB("certificates", "ACTION", 1, INT_MAX, cli_run_certificates,
          "Make an authority, and certificates for TLS.", .details = certificates_details,
-         .is_local = true, .actions = "init node client"),
+         .is_local = true, .actions = "init node client revoke"),
     VERB("user", "ACTION", 1, 3, cli_run_user, "Manage users, their passwords and tokens.",
          .details = user_details,
          .actions = "add set list show remove password grant revoke token remove-token"),

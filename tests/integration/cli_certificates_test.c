@@ -1,7 +1,8 @@
 /* tierkv certificates: what a strict verifier makes of its files, and what it refuses to do. */
+#include "lib/cluster.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
+#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <dirent.h>
@@ -164,6 +165,65 @@ static void only_renew_replaces_files_and_never_the_authority(void **state)
     free(still);
 }
 
+#define VERIFY(status, words, path)                                                                \
+    expect(process_run_list(60000, "/usr/bin/env", "openssl", "verify", "-x509_strict",            \
+                            "-crl_check", "-CAfile", "certificates/ca.pem", path, NULL),           \
+           status, words)
+#define SHELL(words, line)                                                                         \
+    expect(process_run_list(60000, "/bin/sh", "-ec", line, TIERKV_PATH, NULL), 0, words)
+
+static void revocations_add_up_and_leave_other_authorities_alone(void **state)
+{
+    MAKE(0, "Wrote", "init", "--folder", "other");
+    MAKE(0, "Wrote", "client", "x", "--folder", "other");
+    MAKE(0, "\"revoked\":\"other/x.pem\"", "revoke", "x", "--folder", "other", "--json");
+    SHELL("", "cat other/ca.pem >>certificates/ca.pem; for n in a b c; do \"$0\" certificates node "
+              "$n; done");
+    SHELL("Revoked",
+          "for n in a b certificates/c.pem a; do \"$0\" certificates revoke $n & done; wait");
+    SHELL("2\n", "grep -c 'BEGIN X509 CRL' certificates/ca.pem");
+    VERIFY(2, "certificate revoked", "certificates/a.pem");
+    VERIFY(2, "certificate revoked", "certificates/b.pem");
+    VERIFY(2, "certificate revoked", "certificates/c.pem");
+    VERIFY(2, "certificate revoked", "other/x.pem");
+    MAKE(0, "Wrote", "node", "a", "--renew");
+    VERIFY(0, "OK", "certificates/a.pem");
+
+    MAKE(1, "no certificate certificates/d.pem", "revoke", "d");
+    MAKE(1, "another authority", "revoke", "other/x.pem");
+    MAKE(1, "the authority itself", "revoke", "certificates/ca.pem");
+    SHELL("", "sed -i '$d' certificates/ca.pem");
+    MAKE(6, "cannot be read", "revoke", "a");
+}
+
+static int whoami(const struct cluster *cluster, const char *certificate, const char *key)
+{
+    struct process_result result =
+        process_run_list(60000, TIERKV_PATH, "-t", "30s", "-e", cluster_endpoints(cluster),
+                         "--authority=certificates/ca.pem", "--certificate", certificate, "--key",
+                         key, "whoami", NULL);
+    const int status = result.status;
+    process_result_free(&result);
+    return status;
+}
+
+static void a_running_node_refuses_only_the_revoked_certificate(void **state)
+{
+    MAKE(0, "Wrote", "node", "n0");
+    MAKE(0, "Wrote", "client", "a");
+    MAKE(0, "Wrote", "client", "b");
+    struct cluster *cluster =
+        cluster_new(1, (const char *const[]){"--tls-authority=certificates/ca.pem",
+                                             "--tls-certificate=certificates/n0.pem",
+                                             "--tls-key=certificates/n0.key", NULL});
+    cluster_node_start(cluster, 0);
+    WAIT_UNTIL(whoami(cluster, "certificates/a.pem", "certificates/a.key") == 0);
+    MAKE(0, "Revoked certificates/a.pem", "revoke", "a");
+    WAIT_UNTIL(whoami(cluster, "certificates/a.pem", "certificates/a.key") == 6);
+    assert_int_equal(whoami(cluster, "certificates/b.pem", "certificates/b.key"), 0);
+    cluster_stop(cluster);
+}
+
 #define WITH_AUTHORITY(test) cmocka_unit_test_setup_teardown(test, set_up, temp_folder_tear_down)
 
 int main(void)
@@ -173,6 +233,8 @@ int main(void)
         WITH_AUTHORITY(lifetimes_begin_early_and_end_with_the_authority),
         WITH_AUTHORITY(nobody_gets_the_name_of_another_node_or_of_the_authority),
         WITH_AUTHORITY(only_renew_replaces_files_and_never_the_authority),
+        WITH_AUTHORITY(revocations_add_up_and_leave_other_authorities_alone),
+        WITH_AUTHORITY(a_running_node_refuses_only_the_revoked_certificate),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, NULL, cluster_teardown);
 }

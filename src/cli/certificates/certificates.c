@@ -1,5 +1,6 @@
 /* tierkv certificates: a small authority in one folder. It needs no server. */
 #include "cli/certificates/files.h"
+#include "cli/certificates/revoke.h"
 #include "cli/options.h"
 
 #include <arpa/inet.h>
@@ -22,7 +23,7 @@ struct job {
     struct issue_order order;
     struct pair_paths paths, authority_paths;
     struct key_pair made, authority;
-    struct key_pair former; /* Only its certificate, if one is renewed */
+    struct key_pair former; /* Only its certificate, if one is renewed or revoked */
     char authority_name[NAME_BYTES_MAX];
     char file_name[NAME_BYTES_MAX +
                    1]; /* The holder's name, with _ for each byte that is not plain */
@@ -167,6 +168,16 @@ static int former_read(struct job *job)
 
 /* ---- Results ---- */
 
+/* Takes over the object. */
+static int object_print(json_t *root)
+{
+    char *text = json_dumps(root, JSON_COMPACT);
+    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    free(text);
+    json_decref(root);
+    return code;
+}
+
 static int json_print(const struct job *job, const char *end)
 {
     json_t *hosts = job->order.hosts != NULL ? json_array() : NULL;
@@ -176,14 +187,9 @@ static int json_print(const struct job *job, const char *end)
             json_array_append_new(hosts, json_string(host));
         }
     }
-    json_t *root = json_pack("{s:s,s:s,s:s,s:s,s:o*}", "certificate", job->paths.certificate, "key",
-                             job->paths.key, "authority", job->authority_paths.certificate,
-                             "expires", end, "hosts", hosts);
-    char *text = json_dumps(root, JSON_COMPACT);
-    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
-    free(text);
-    json_decref(root);
-    return code;
+    return object_print(json_pack(
+        "{s:s,s:s,s:s,s:s,s:o*}", "certificate", job->paths.certificate, "key", job->paths.key,
+        "authority", job->authority_paths.certificate, "expires", end, "hosts", hosts));
 }
 
 static void node_advice_print(const struct job *job)
@@ -236,6 +242,18 @@ static int result_print(const struct job *job)
     return cli_print_finish();
 }
 
+static int revocation_print(const struct job *job)
+{
+    const char *path = job->paths.certificate, *authority = job->authority_paths.certificate;
+    if (job->cli->json) {
+        return object_print(json_pack("{s:s,s:s}", "revoked", path, "authority", authority));
+    }
+    printf("Revoked %s. The revocation list is in %s.\n"
+           "Copy that file to every node, which reads it again by itself. Open connections stay.\n",
+           path, authority);
+    return cli_print_finish();
+}
+
 /* ---- Actions ---- */
 
 static int job_finish(struct job *job, const struct key_pair *authority)
@@ -267,14 +285,19 @@ static int authority_make(struct job *job)
     return job_finish(job, NULL);
 }
 
-static int holder_make(struct job *job, char **hosts, int n)
+static int holder_paths_make(struct job *job)
 {
     int code = name_check(job->order.kind, job->order.name);
     for (size_t i = 0; code == CLI_OK && job->order.name[i] != '\0'; i++) {
         const char byte = job->order.name[i];
         job->file_name[i] = (char)(is_plain(job->order.kind, (unsigned char)byte) ? byte : '_');
     }
-    code = code == CLI_OK ? pair_paths_make(job->cli->folder, job->file_name, &job->paths) : code;
+    return code == CLI_OK ? pair_paths_make(job->cli->folder, job->file_name, &job->paths) : code;
+}
+
+static int holder_make(struct job *job, char **hosts, int n)
+{
+    int code = holder_paths_make(job);
     code = code == CLI_OK ? authority_read(job) : code;
     code = code == CLI_OK ? former_read(job) : code;
     if (code == CLI_OK && job->cli->renew && job->order.kind == ISSUE_NODE && n == 0 &&
@@ -287,17 +310,58 @@ static int holder_make(struct job *job, char **hosts, int n)
     return code == CLI_OK ? job_finish(job, &job->authority) : code;
 }
 
+/* The name is a holder's, or the path of a certificate. */
+static int revoked_read(struct job *job)
+{
+    const char *ending = strrchr(job->order.name, '.');
+    snprintf(job->paths.certificate, sizeof(job->paths.certificate), "%s", job->order.name);
+    const int code =
+        ending != NULL && strcmp(ending, ".pem") == 0 ? CLI_OK : holder_paths_make(job);
+    if (code == CLI_OK && pair_existing(&job->paths) == NULL) {
+        fprintf(stderr, "tierkv: there is no certificate %s\n", job->paths.certificate);
+        return CLI_NO;
+    }
+    return code == CLI_OK ? pair_read(&job->paths, false, &job->former) : code;
+}
+
+static int holder_revoke(struct job *job)
+{
+    int code = authority_read(job);
+    code = code == CLI_OK ? revoked_read(job) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    X509 *certificate = job->former.certificate;
+    const char *obstacle =
+        X509_cmp(certificate, job->authority.certificate) == 0 ? "that is the authority itself"
+        : X509_verify(certificate, job->authority.key) != 1    ? "another authority has signed it"
+        : (X509_get_key_usage(job->authority.certificate) & KU_CRL_SIGN) == 0
+            ? "the authority lacks the key usage cRLSign"
+            : NULL;
+    if (obstacle != NULL) {
+        fprintf(stderr, "tierkv: %s cannot be revoked: %s\n", job->paths.certificate, obstacle);
+        return CLI_NO;
+    }
+    code = revoke_certificate(&job->authority_paths, &job->authority, certificate);
+    return code == CLI_OK ? revocation_print(job) : code;
+}
+
 int cli_run_certificates(struct cli *cli, char **arguments, int n)
 {
     struct job job = {.cli = cli, .order.days = HOLDER_DAYS};
+    const bool revokes = strcmp(arguments[0], "revoke") == 0;
+    if (revokes && (cli->renew || cli->days != 0)) {
+        return cli_usage_error("revoke takes neither --renew nor --days", "");
+    }
     if (strcmp(arguments[0], "init") == 0 && n == 1) {
         job.order = (struct issue_order){.kind = ISSUE_AUTHORITY, .days = AUTHORITY_DAYS};
     } else if (strcmp(arguments[0], "node") == 0 && n >= 2) {
         job.order.kind = ISSUE_NODE;
-    } else if (strcmp(arguments[0], "client") == 0 && n == 2) {
+    } else if ((revokes || strcmp(arguments[0], "client") == 0) && n == 2) {
         job.order.kind = ISSUE_CLIENT;
     } else {
-        fputs("tierkv: it is: tierkv certificates init | node NAME [HOST]... | client NAME\n",
+        fputs("tierkv: it is: tierkv certificates init | node NAME [HOST]... | client NAME | "
+              "revoke NAME\n",
               stderr);
         return CLI_USAGE;
     }
@@ -308,7 +372,9 @@ int cli_run_certificates(struct cli *cli, char **arguments, int n)
     job.order.name = n >= 2 ? arguments[1] : NULL;
     int code = pair_paths_make(cli->folder, AUTHORITY_FILES, &job.authority_paths);
     if (code == CLI_OK) {
-        code = n == 1 ? authority_make(&job) : holder_make(&job, arguments + 2, n - 2);
+        code = revokes  ? holder_revoke(&job)
+               : n == 1 ? authority_make(&job)
+                        : holder_make(&job, arguments + 2, n - 2);
     }
     GENERAL_NAMES_free(job.order.hosts);
     key_pair_close(&job.made);

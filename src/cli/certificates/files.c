@@ -70,6 +70,7 @@ int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *re
 struct draft {
     const char *path;
     bool is_key;
+    const char *text;                                /* The content, if there is no key pair */
     char temporary[PATH_MAX + sizeof(DRAFT_SUFFIX)]; /* Empty: there is none */
 };
 
@@ -95,8 +96,9 @@ static int draft_write(struct draft *draft, const struct key_pair *pair)
     BIO *out = BIO_new_fd(fd, BIO_NOCLOSE);
     const bool good =
         out != NULL &&
-        (draft->is_key ? PEM_write_bio_PrivateKey(out, pair->key, NULL, NULL, 0, NULL, NULL)
-                       : PEM_write_bio_X509(out, pair->certificate)) == 1 &&
+        (pair == NULL    ? dprintf(fd, "%s", draft->text) > 0
+         : draft->is_key ? PEM_write_bio_PrivateKey(out, pair->key, NULL, NULL, 0, NULL, NULL)
+                         : PEM_write_bio_X509(out, pair->certificate)) == 1 &&
         access_set(fd, draft) && fsync(fd) == 0;
     const int code = good ? CLI_OK : file_fail(draft->path, strerror(errno));
     BIO_free(out);
@@ -122,10 +124,9 @@ static int folder_sync(const char *folder)
     return code;
 }
 
-int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool replaces)
+static int drafts_commit(const struct pair_paths *paths, struct draft *drafts, size_t n,
+                         const struct key_pair *pair, bool replaces)
 {
-    struct draft drafts[] = {{.path = paths->key, .is_key = true}, {.path = paths->certificate}};
-    const size_t n = sizeof(drafts) / sizeof(drafts[0]);
     int code = mkdir(paths->folder, 0755) == 0 || errno == EEXIST
                    ? CLI_OK
                    : file_fail(paths->folder, strerror(errno));
@@ -141,4 +142,16 @@ int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool
         }
     }
     return code == CLI_OK ? folder_sync(paths->folder) : code;
+}
+
+int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool replaces)
+{
+    struct draft drafts[] = {{.path = paths->key, .is_key = true}, {.path = paths->certificate}};
+    return drafts_commit(paths, drafts, sizeof(drafts) / sizeof(drafts[0]), pair, replaces);
+}
+
+int pair_certificate_replace(const struct pair_paths *paths, const char *text)
+{
+    struct draft draft = {.path = paths->certificate, .text = text};
+    return drafts_commit(paths, &draft, 1, NULL, true);
 }

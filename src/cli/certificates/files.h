@@ -22,5 +22,7 @@ int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *re
 /* Writes both files durably. A reader sees each of them whole, or not at all. Existing files stay, unless
  * `replaces`: their successors then get the same owner, and the same permissions for the group. */
 int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool replaces);
+/* Replaces only the certificate's file, in the same way. */
+int pair_certificate_replace(const struct pair_paths *paths, const char *text);
 
 #endif

@@ -7,8 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-/* Clocks of other machines may be behind. */
-#define BACKDATE_S         3600
 #define SERIAL_BITS        127
 #define DNS_NAME_BYTES_MAX 253
 
@@ -78,7 +76,7 @@ static bool subject_add(X509 *certificate, int field, const char *text)
 
 static bool lifetime_set(X509 *certificate, const X509 *signer, int days)
 {
-    if (X509_time_adj_ex(X509_getm_notBefore(certificate), 0, -BACKDATE_S, NULL) == NULL ||
+    if (X509_time_adj_ex(X509_getm_notBefore(certificate), 0, -ISSUE_BACKDATE_S, NULL) == NULL ||
         X509_time_adj_ex(X509_getm_notAfter(certificate), days, 0, NULL) == NULL) {
         return false;
     }

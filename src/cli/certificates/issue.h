@@ -7,6 +7,8 @@
 
 /* Servers take a certificate with such a DNS name for a node's. */
 #define ISSUE_NODE_SUFFIX ".node.tierkv"
+/* Clocks of other machines may be behind. */
+#define ISSUE_BACKDATE_S 3600
 
 enum issue_kind { ISSUE_AUTHORITY, ISSUE_NODE, ISSUE_CLIENT };
 
