@@ -75,6 +75,8 @@ extern const struct cli_verb cli_verbs[];
 /* NULL: there is none. */
 const struct cli_verb *cli_verb_find(const char *name);
 
+/* The exit code for a TIERKV_ code. */
+int cli_exit_of(int error);
 /* Says on standard error what a TIERKV_ code means here and returns the exit code for it. */
 int cli_report(const struct cli *cli, int error);
 /* The same for errno after a call on this file. Returns CLI_FAILED. */
@@ -87,6 +89,7 @@ int cli_run_delete(struct cli *cli, char **arguments, int n);
 int cli_run_diff(struct cli *cli, char **arguments, int n);
 int cli_run_export(struct cli *cli, char **arguments, int n);
 int cli_run_get(struct cli *cli, char **arguments, int n);
+int cli_run_health(struct cli *cli, char **arguments, int n);
 int cli_run_history(struct cli *cli, char **arguments, int n);
 int cli_run_import(struct cli *cli, char **arguments, int n);
 int cli_run_lease(struct cli *cli, char **arguments, int n);

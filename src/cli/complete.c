@@ -102,9 +102,26 @@ static void names_print(struct cli *cli, const char *kind, const struct place *p
     }
     const json_t *list = json_object_get(answer, kind);
     for (size_t i = 0; i < json_array_size(list); i++) {
-        name_print(place, access_text(json_array_get(list, i), "name"));
+        name_print(place, row_text(json_array_get(list, i), "name"));
     }
     json_decref(answer);
+}
+
+static void members_print(struct cli *cli, const struct place *place)
+{
+    char *text;
+    if (identity_read(cli, false) != CLI_OK ||
+        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &cli->client) != 0 ||
+        tierkv_members(cli->client, &text) != 0) {
+        return;
+    }
+    json_t *answer = json_loads(text, 0, NULL);
+    const json_t *list = json_object_get(answer, "members");
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        name_print(place, row_text(json_array_get(list, i), "id"));
+    }
+    json_decref(answer);
+    free(text);
 }
 
 /* `words` begins with the verb. The word to complete is number `at`. */
@@ -122,6 +139,8 @@ static void action_complete(struct cli *cli, const struct cli_verb *verb, char *
         words_print("read write watch lock monitor join admin", words[at]);
     } else if ((of_user || of_role) && at == 2 && !adds) {
         names_print(cli, of_user ? "users" : "roles", place);
+    } else if (strcmp(verb->name, "members") == 0 && at == 2 && !adds) {
+        members_print(cli, place);
     }
 }
 

@@ -9,16 +9,38 @@ static const char members_details[] =
     "                         Add the node at these addresses, or store the new addresses\n"
     "                         of a member.\n"
     "  members remove NAME    Remove a member.\n"
+    "  members replace NAME   A node that lost its data takes its place again. Start it first,\n"
+    "                         with --join, its old addresses, and empty data-dir and cold-dir.\n"
     "  members replace OLD NAME HTTP RAFT [INCARNATION]\n"
-    "                         Add the new node, then remove the old one. A node that lost\n"
-    "                         its disk may replace itself: give the incarnation that\n"
-    "                         `tierkv status` prints on it.\n"
+    "                         Add the new node, then remove the old one. The names may be\n"
+    "                         equal. Without INCARNATION the new node is asked for it.\n"
     "  members transfer [NAME]\n"
     "                         Make another member the leader.\n"
     "  members promote NAME   Give an observer a vote.\n"
     "  members demote NAME    Make a member an observer, which has no vote.\n"
     "\n"
-    "HTTP and RAFT are the node's HOST:PORT for clients and for other nodes.\n";
+    "HTTP and RAFT are the node's HOST:PORT for clients and for other nodes.\n"
+    "replace returns when the node has the data. --timeout limits only a standstill. An\n"
+    "observer or spare joins again by itself, so replace NAME only waits for it, unless --force.\n";
+
+static const char health_details[] =
+    "Asks all members at once, each within half of --timeout. Needs the right monitor, and no\n"
+    "leader. A voter counts as working only if it answers here, with the data of this cluster.\n"
+    "\n"
+    "Each finding comes with advice:\n"
+    "  members                dead, empty, foreign, cut off, or over 1000 log entries behind\n"
+    "  disks                  under 10 % free, full, hanging, failing or corrupt\n"
+    "  certificates           under 14 days left, also for authorities\n"
+    "  versions               not the same on all members\n"
+    "  state hashes           different on members that answer at the same log index\n"
+    "\n"
+    "Exit codes, and \"status\" of -o json:\n"
+    "  0  healthy: there is no finding\n"
+    "  1  warning: there are findings, but writes are safe\n"
+    "  3  critical: no leader, no working quorum, or differing state hashes\n"
+    "\n"
+    "If no endpoint names the members, the status is unknown. The exit code is then 3, or 4 if\n"
+    "you lack the right, or 6 if TLS fails.\n";
 
 static const char del_details[] =
     "--prefix deletes any number of keys. Up to 65,536 keys, or 16 MiB of key names, go in one\n"
@@ -213,6 +235,8 @@ const struct cli_verb cli_verbs[] = {
     VERB("diff", "[FILE|PREFIX]", 0, 1, cli_run_diff,
          "Compare the keys with a file or an earlier revision.", .details = diff_details),
     VERB("status", "", 0, 0, cli_run_status, "Print the state of the first node that answers."),
+    VERB("health", "", 0, 0, cli_run_health, "Say whether writes are safe, and what to repair.",
+         .details = health_details),
     VERB("members", "[CHANGE]", 0, 6, cli_run_members,
          "List the members of the cluster, or change them.", .details = members_details,
          .actions = "add remove replace transfer promote demote"),

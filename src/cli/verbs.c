@@ -1,4 +1,5 @@
 /* What each verb does: one call of libtierkv and one way of printing its result. */
+#include "cli/cluster/replace.h"
 #include "cli/identity.h"
 #include "cli/options.h"
 #include "cli/rows.h"
@@ -25,6 +26,11 @@ int cli_report(const struct cli *cli, int error)
         snprintf(what, sizeof(what), "no such %s", code + 3);
     }
     fprintf(stderr, "tierkv: %s%s%s\n", what, *detail != '\0' ? ": " : "", detail);
+    return cli_exit_of(error);
+}
+
+int cli_exit_of(int error)
+{
     switch (error) {
     case TIERKV_NOT_FOUND:
     case TIERKV_CHANGED:
@@ -191,15 +197,6 @@ static int members_add(struct cli *cli, char **arguments, int n)
     return node_read(arguments, n, &node) ? tierkv_join(cli->client, &node) : TIERKV_INVALID;
 }
 
-static int members_replace(struct cli *cli, char **arguments, int n)
-{
-    struct tierkv_node node;
-
-    return node_read(arguments + 1, n - 1, &node)
-               ? tierkv_member_replace(cli->client, arguments[0], &node, cli->force)
-               : TIERKV_INVALID;
-}
-
 static int members_remove(struct cli *cli, char **arguments, int n)
 {
     (void)n;
@@ -228,15 +225,28 @@ static const struct members_verb {
     int n_min, n_max; /* Arguments behind the name */
     int (*run)(struct cli *cli, char **arguments, int n);
 } members_verbs[] = {
-    {"add", 3, 4, members_add},         {"remove", 1, 1, members_remove},
-    {"replace", 4, 5, members_replace}, {"transfer", 0, 1, members_transfer},
-    {"promote", 1, 1, members_promote}, {"demote", 1, 1, members_demote},
+    {"add", 3, 4, members_add},           {"remove", 1, 1, members_remove},
+    {"transfer", 0, 1, members_transfer}, {"promote", 1, 1, members_promote},
+    {"demote", 1, 1, members_demote},
 };
+
+/* NAME alone, or OLD and a node. An exit code. */
+static int members_replace(struct cli *cli, char **arguments, int n)
+{
+    struct tierkv_node node = {.name = arguments[0]};
+
+    return n == 1 || node_read(arguments + 1, n - 1, &node)
+               ? replace_member(cli, arguments[0], &node)
+               : cli_usage_error("INCARNATION is a hexadecimal number, not ", arguments[4]);
+}
 
 int cli_run_members(struct cli *cli, char **arguments, int n)
 {
     if (n == 0) {
         return members_list(cli);
+    }
+    if (strcmp(arguments[0], "replace") == 0 && (n == 2 || n >= 5)) {
+        return members_replace(cli, arguments + 1, n - 1);
     }
     for (size_t i = 0; i < sizeof(members_verbs) / sizeof(members_verbs[0]); i++) {
         const struct members_verb *verb = &members_verbs[i];

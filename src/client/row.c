@@ -60,6 +60,17 @@ json_t *row_json_load(const char *text, size_t n)
     return root;
 }
 
+const char *row_text(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL ? text : "";
+}
+
+bool row_says(const json_t *object, const char *name, const char *text)
+{
+    return strcmp(row_text(object, name), text) == 0;
+}
+
 uint64_t row_number(const json_t *object, const char *name)
 {
     const json_t *number = json_object_get(object, name);

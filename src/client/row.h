@@ -12,6 +12,10 @@
 json_t *row_json_load(const char *text, size_t n);
 /* A whole number, which may stand as a text. 0: there is none. */
 uint64_t row_number(const json_t *object, const char *name);
+/* A string, borrowed. "": there is none. */
+const char *row_text(const json_t *object, const char *name);
+/* Whether row_text() equals `text`. */
+bool row_says(const json_t *object, const char *name, const char *text);
 
 /* Reads a row. Its texts are the caller's: row_close(), also after a failure. 0, TIERKV_PROTOCOL or
  * TIERKV_NO_MEMORY. */

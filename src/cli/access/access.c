@@ -11,12 +11,6 @@
 
 /* ---- Texts ---- */
 
-const char *access_text(const json_t *object, const char *member)
-{
-    const char *text = json_string_value(json_object_get(object, member));
-    return text != NULL ? text : "";
-}
-
 int access_list_print(FILE *out, const json_t *texts)
 {
     size_t used = 0;
@@ -146,7 +140,7 @@ int access_change(struct cli *cli, struct access_request request)
     json_t *answer = NULL;
     int code = access_ask(cli, request, &answer);
     if (code == CLI_OK) {
-        const char *token = access_text(answer, "token");
+        const char *token = row_text(answer, "token");
         code = cli->json ? json_print(answer) : *token != '\0' ? cli_print_text(token) : CLI_OK;
         consequences_tell(cli, answer);
     }

@@ -3,6 +3,7 @@
 #define TIERKV_CLI_ACCESS_ACCESS_H
 
 #include "cli/cli.h"
+#include "client/row.h"
 
 #include <jansson.h>
 
@@ -27,8 +28,6 @@ int access_change(struct cli *cli, struct access_request request);
 int access_list_print(FILE *out, const json_t *texts);
 /* Appends the parts of a text between commas. False: one is empty or not UTF-8. */
 bool access_list_split(json_t *array, const char *text);
-/* The text of a member; "" if there is none. */
-const char *access_text(const json_t *object, const char *member);
 
 /* What follows the verb. */
 struct access_action {

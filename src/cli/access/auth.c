@@ -46,7 +46,7 @@ int cli_run_auth(struct cli *cli, char **arguments, int n)
 
 static int login_print(json_t *answer)
 {
-    return cli_print_text(access_text(answer, "token"));
+    return cli_print_text(row_text(answer, "token"));
 }
 
 /* The user counts here, even if the environment still has the last login. */
@@ -70,8 +70,7 @@ int cli_run_login(struct cli *cli, char **arguments, int n)
 
 static int whoami_print(json_t *answer)
 {
-    printf("user     %s\nby       %s\nroles    ", access_text(answer, "user"),
-           access_text(answer, "by"));
+    printf("user     %s\nby       %s\nroles    ", row_text(answer, "user"), row_text(answer, "by"));
     access_list_print(stdout, json_object_get(answer, "roles"));
     printf("\nchecked  %s\n", json_is_true(json_object_get(answer, "checked"))
                                   ? "yes"

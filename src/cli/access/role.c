@@ -39,13 +39,13 @@ static void role_lines_print(const json_t *role, int name_width)
 {
     const json_t *allow = json_object_get(role, "allow"), *grants = json_object_get(role, "grants");
     if (json_array_size(allow) > 0 || json_array_size(grants) == 0) {
-        printf("%-*s  ", name_width, access_text(role, "name"));
+        printf("%-*s  ", name_width, row_text(role, "name"));
         access_list_print(stdout, allow);
         putchar('\n');
     }
     for (size_t i = 0; i < json_array_size(grants); i++) {
         const json_t *grant = json_array_get(grants, i);
-        printf("%-*s  ", name_width, access_text(role, "name"));
+        printf("%-*s  ", name_width, row_text(role, "name"));
         const int used = access_list_print(stdout, json_object_get(grant, "allow"));
         printf("%*s ", used < RIGHTS_WIDTH ? RIGHTS_WIDTH - used : 0, "");
         range_print(grant);
@@ -63,7 +63,7 @@ static int roles_print(json_t *answer)
     const json_t *roles = json_object_get(answer, "roles");
     int width = 0;
     for (size_t i = 0; i < json_array_size(roles); i++) {
-        const int length = (int)strlen(access_text(json_array_get(roles, i), "name"));
+        const int length = (int)strlen(row_text(json_array_get(roles, i), "name"));
         width = length > width ? length : width;
     }
     for (size_t i = 0; i < json_array_size(roles); i++) {

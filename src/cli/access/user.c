@@ -14,7 +14,7 @@ static int users_print(json_t *answer)
     int name_width = (int)strlen("name"), roles_width = (int)strlen("roles");
     for (size_t i = 0; i < json_array_size(users); i++) {
         const json_t *user = json_array_get(users, i);
-        const int name = (int)strlen(access_text(user, "name"));
+        const int name = (int)strlen(row_text(user, "name"));
         const int roles = access_list_print(NULL, json_object_get(user, "roles"));
         name_width = name > name_width ? name : name_width;
         roles_width = roles > roles_width ? roles : roles_width;
@@ -22,7 +22,7 @@ static int users_print(json_t *answer)
     printf("%-*s  %-*s  password  tokens\n", name_width, "name", roles_width, "roles");
     for (size_t i = 0; i < json_array_size(users); i++) {
         const json_t *user = json_array_get(users, i);
-        printf("%-*s  ", name_width, access_text(user, "name"));
+        printf("%-*s  ", name_width, row_text(user, "name"));
         const int used = access_list_print(stdout, json_object_get(user, "roles"));
         printf("%*s  %-8s  %zu\n", roles_width - used, "",
                json_is_true(json_object_get(user, "password")) ? "yes" : "no",
@@ -33,14 +33,14 @@ static int users_print(json_t *answer)
 
 static int user_print(json_t *user)
 {
-    printf("name      %s\nroles     ", access_text(user, "name"));
+    printf("name      %s\nroles     ", row_text(user, "name"));
     access_list_print(stdout, json_object_get(user, "roles"));
     printf("\npassword  %s\n", json_is_true(json_object_get(user, "password")) ? "yes" : "no");
     const json_t *tokens = json_object_get(user, "tokens");
     for (size_t i = 0; i < json_array_size(tokens); i++) {
         const json_t *token = json_array_get(tokens, i);
-        const char *label = access_text(token, "label");
-        printf("token     %s%s%s\n", access_text(token, "id"), *label != '\0' ? "  " : "", label);
+        const char *label = row_text(token, "label");
+        printf("token     %s%s%s\n", row_text(token, "id"), *label != '\0' ? "  " : "", label);
     }
     return cli_print_finish();
 }
@@ -162,7 +162,7 @@ static int user_password(struct cli *cli, char **arguments)
     if (code != CLI_OK) {
         return code;
     }
-    const char *own = access_text(self, "user"), *by = access_text(self, "by");
+    const char *own = row_text(self, "user"), *by = row_text(self, "by");
     const char *name = arguments[0] != NULL ? arguments[0] : own;
     if (arguments[0] == NULL && strcmp(by, "none") == 0) {
         code = cli_usage_error("user password needs a NAME, or your own as --user", "");
