@@ -2,7 +2,7 @@
  * its own thread, and a fixed number of connections. If all are in use, a new one replaces the oldest.
  *
  * A connection serves one request, of which only the first line counts. After the response it discards its
- * input until the client closes: a close with unread input would reset the connection, and cut the response. */
+ * input until the client closes: an earlier close would reset the connection, and cut the response. */
 #include "server/metrics_port.h"
 
 #include "base/clock.h"
@@ -11,11 +11,13 @@
 #include "http/api.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -27,7 +29,7 @@
 #define PAUSE_MS       100 /* Without descriptors */
 
 struct client {
-    enum { CLIENT_NONE, CLIENT_ASKS, CLIENT_RECEIVES, CLIENT_CLOSES } state;
+    enum { CLIENT_NONE, CLIENT_ASKS, CLIENT_RECEIVES, CLIENT_CLOSES, CLIENT_LINGERS } state;
     int fd;
     uint64_t accepted_ns; /* 0 with CLIENT_NONE */
     char *response;
@@ -146,6 +148,12 @@ static bool client_advance(struct http_server *server, struct client *client)
         }
     } else {
         n = recv(client->fd, client->head, HEAD_BYTES_MAX, 0);
+        int unconfirmed_bytes = 0;
+        if (n == 0 && ioctl(client->fd, SIOCOUTQ, &unconfirmed_bytes) == 0 &&
+            unconfirmed_bytes > 0) {
+            client->state = CLIENT_LINGERS; /* It has closed only its half, and may still read */
+            return true;
+        }
     }
     return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
 }
@@ -168,10 +176,8 @@ static void client_accept(struct metrics_port *port, int listener)
             oldest = &port->clients[i];
         }
     }
-    if (oldest->state != CLIENT_NONE) {
-        (void)setsockopt(oldest->fd, SOL_SOCKET, SO_LINGER, &resets, sizeof(resets));
-        client_close(oldest);
-    }
+    client_close(oldest);
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &resets, sizeof(resets));
     *oldest = (struct client){.state = CLIENT_ASKS, .fd = fd, .accepted_ns = clock_now_ns()};
 }
 
@@ -183,7 +189,8 @@ static bool port_turn(struct metrics_port *port)
 
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
         const struct client *client = &port->clients[i];
-        of_clients[i].fd = client->state != CLIENT_NONE ? client->fd : -1;
+        of_clients[i].fd =
+            client->state != CLIENT_NONE && client->state != CLIENT_LINGERS ? client->fd : -1;
         of_clients[i].events = client->state == CLIENT_RECEIVES ? POLLOUT : POLLIN;
     }
     for (size_t i = 0; i < port->listeners.n; i++) {
