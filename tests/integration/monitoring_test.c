@@ -1,0 +1,200 @@
+/* Real processes: what an operator sees on the port of metrics_listen, and in the leader's log. */
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/port.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+#include "lib/wire.h"
+#include "tierkv/version.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/statvfs.h>
+
+#define NODES 3
+#define CROWD 200
+
+static char ports[NODES][32];
+
+static struct cluster *monitored_new(size_t n, const char *const flags[])
+{
+    struct cluster *cluster = cluster_new(n, flags);
+
+    for (size_t i = 0; i < n; i++) {
+        char flag[128];
+        snprintf(ports[i], sizeof(ports[i]), "127.0.0.1:%u", port_free());
+        snprintf(flag, sizeof(flag), "--metrics-listen=%s", ports[i]);
+        cluster_node_flag(cluster, i, flag);
+    }
+    return cluster;
+}
+
+/* The whole response of the first node's port. Valid until the next call. */
+static const char *response_to(const char *request)
+{
+    static char response[128 * 1024];
+    const int fd = wire_connect(ports[0]);
+
+    assert_true(wire_write(fd, request, 1) && wire_write(fd, request + 1, strlen(request) - 1));
+    shutdown(fd, SHUT_WR);
+    const ssize_t n = recv(fd, response, sizeof(response) - 1, MSG_WAITALL);
+    assert_in_range(n, 1, sizeof(response) - 2);
+    response[n] = '\0';
+    close(fd);
+    return response;
+}
+
+static void expect(const char *request, const char *text)
+{
+    const char *response = response_to(request);
+
+    if (strstr(response, text) == NULL) {
+        fail_msg("no \"%s\" in: %s", text, response);
+    }
+}
+
+static void put(struct cluster *cluster, size_t node, const char *path, const char *body)
+{
+    assert_in_range(http_status((struct http_request){.method = "PUT",
+                                                      .address = cluster_address(cluster, node),
+                                                      .path = path,
+                                                      .body = body,
+                                                      .as = "root"}),
+                    200, 201);
+}
+
+static void the_port_is_open_to_all_and_gives_nothing_else_away(void **state)
+{
+    struct cluster *cluster =
+        monitored_new(1, (const char *[]){"--http-loops=16", "--connections-max=16", NULL});
+    char endless[20000] = "";
+    int crowd[CROWD];
+
+    cluster_use_tls(cluster);
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(http_status((struct http_request){
+                   .address = ports[0], .path = "/livez", .plain = true}) == 200);
+    for (size_t i = 0; i < CROWD; i++) {
+        crowd[i] = wire_connect(ports[0]);
+    }
+    assert_true(wire_wait_closed(crowd[CROWD / 2], 5000));
+    put(cluster, 0, "/users/root", "{\"roles\":[\"root\"]}");
+    put(cluster, 0, "/users/hidden-user", "{}");
+    put(cluster, 0, "/auth", "{\"enabled\":true}");
+    put(cluster, 0, "/key/hidden-key", "hidden-value");
+    assert_int_equal(http_status((struct http_request){
+                         .address = cluster_address(cluster, 0), .path = "/metrics", .as = ""}),
+                     401);
+
+    expect("GET /metrics HTTP/1.1\r\n\r\n", "tierkv_http_refused_total{reason=\"connections\"} 0");
+    assert_null(strstr(response_to("GET /metrics HTTP/1.1\r\n\r\n"), "hidden"));
+    assert_string_equal(strstr(response_to("HEAD /metrics HTTP/1.1\r\n\r\n"), "\r\n\r\n"),
+                        "\r\n\r\n");
+    expect("GET /livez HTTP/1.0\n\n", "\r\n\r\nok\n");
+    expect("GET /readyz?exclude=no_space HTTP/1.1\r\n\r\n", " 200 ");
+    expect("GET /readyz?exclude=typo HTTP/1.1\r\n\r\n", " 400 ");
+    expect("GET /key/hidden-key HTTP/1.1\r\n\r\n", " 404 ");
+    expect("GET /status HTTP/1.1\r\n\r\n", " 404 ");
+    expect("PUT /metrics HTTP/1.1\r\nContent-Length: 999999999\r\n\r\n", " 405 ");
+    expect("GET\r\n\r\n", " 400 ");
+    expect("\x16\x03\x01", "without TLS");
+    expect(memset(endless, 'G', sizeof(endless) - 1), " 431 ");
+    cluster_stop(cluster);
+    for (size_t i = 0; i < CROWD; i++) {
+        close(crowd[i]);
+    }
+}
+
+static void the_port_cannot_be_that_of_the_clients(void **state)
+{
+    struct cluster *cluster = cluster_new(1, NULL);
+    char flag[64];
+
+    snprintf(flag, sizeof(flag), "--metrics-listen=%s", cluster_address(cluster, 0));
+    cluster_node_flag(cluster, 0, flag);
+    cluster_node_start(cluster, 0);
+    assert_int_not_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 0);
+    assert_true(cluster_logged(cluster, 0, "metrics_listen") > 0);
+    cluster_stop(cluster);
+}
+
+static void a_node_reports_its_version_process_and_disks(void **state)
+{
+    const uint64_t before_s = clock_wall_ms() / 1000;
+    struct cluster *cluster = monitored_new(1, NULL);
+    const char *port = ports[0];
+    struct statvfs fs;
+
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(http_get_status(port, "/readyz") == 200);
+    assert_int_equal(http_metric(port, "tierkv_build_info{version=\"" TIERKV_VERSION "\"}"), 1);
+    assert_in_range(http_metric(port, "process_start_time_seconds"), before_s,
+                    clock_wall_ms() / 1000);
+    assert_in_range(http_metric(port, "process_open_fds"), 10,
+                    http_metric(port, "process_max_fds"));
+    assert_in_range(http_metric(port, "process_resident_memory_bytes"), 1 << 20,
+                    http_metric(port, "process_virtual_memory_bytes"));
+
+    assert_int_equal(statvfs(cluster_directory(cluster, 0), &fs), 0);
+    const uint64_t size_bytes = fs.f_blocks * fs.f_frsize;
+    WAIT_UNTIL(http_metric(port, "tierkv_disk_size_bytes{disk=\"data\"}") == size_bytes);
+    assert_in_range(http_metric(port, "tierkv_disk_free_bytes{disk=\"data\"}"), 1, size_bytes - 1);
+    assert_in_range(http_metric(port, "tierkv_disk_free_bytes{disk=\"cold\"}"), 1, size_bytes - 1);
+
+    const uint64_t syncs = http_metric(port, "tierkv_raft_fsync_seconds_count");
+    put(cluster, 0, "/key/k", "1");
+    assert_true(http_metric(port, "tierkv_raft_fsync_seconds_count") > syncs);
+    cluster_stop(cluster);
+}
+
+static void the_leader_reports_a_lost_peer_and_its_return(void **state)
+{
+    struct cluster *cluster = monitored_new(
+        NODES, (const char *[]){"--election-timeout=1500ms", "--heartbeat=50ms", NULL});
+    char lost[64], back[64], up[80], lag[80];
+
+    for (size_t i = 0; i < NODES; i++) {
+        cluster_node_run(cluster, i);
+    }
+    const size_t leader = cluster_wait_leader(cluster), peer = (leader + 1) % NODES;
+    const char *port = ports[leader];
+    snprintf(lost, sizeof(lost), "\"a peer does not answer\" member=n%zu", peer);
+    snprintf(back, sizeof(back), "\"a peer answers again\" member=n%zu", peer);
+    snprintf(up, sizeof(up), "tierkv_peer_up{member=\"n%zu\",role=\"voter\"}", peer);
+    snprintf(lag, sizeof(lag), "tierkv_peer_lag_entries{member=\"n%zu\",role=\"voter\"}", peer);
+    WAIT_UNTIL(http_metric(port, "tierkv_raft_voters_answering") == NODES);
+    assert_false(http_says(ports[peer], "/metrics", 200, "tierkv_peer_up"));
+
+    cluster_node_kill(cluster, peer);
+    put(cluster, leader, "/key/k", "1");
+    cluster_wait_logged(cluster, leader, lost, 1);
+    assert_int_equal(http_metric(port, "tierkv_raft_voters_answering"), NODES - 1);
+    assert_int_equal(http_metric(port, up), 0);
+    assert_true(http_metric(port, lag) > 0);
+
+    cluster_node_run(cluster, peer);
+    cluster_wait_logged(cluster, leader, back, 1);
+    WAIT_UNTIL(http_metric(port, up) == 1 && http_metric(port, lag) == 0);
+    assert_int_equal(cluster_logged(cluster, leader, lost), 1);
+
+    cluster_node_kill(cluster, peer);
+    cluster_node_kill(cluster, (peer + 1) % NODES);
+    WAIT_UNTIL(http_says(port, "/readyz", 503, "no_leader"));
+    assert_int_equal(http_get_status(port, "/livez"), 200);
+    cluster_kill(cluster);
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(the_port_is_open_to_all_and_gives_nothing_else_away,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(the_port_cannot_be_that_of_the_clients, cluster_teardown),
+        cmocka_unit_test_teardown(a_node_reports_its_version_process_and_disks, cluster_teardown),
+        cmocka_unit_test_teardown(the_leader_reports_a_lost_peer_and_its_return, cluster_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
