@@ -110,6 +110,13 @@ static void lease_add(struct preload *preload, uint64_t lease)
     numbered_add(preload, STORE_ROW_LEASE, lease);
 }
 
+/* What the end of a lease changes. */
+static void lease_keys_add(struct preload *preload, uint64_t lease)
+{
+    rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, COMMAND_RANGE_KEYS_MAX, true);
+    rows_add(preload, STORE_ROW_ORPHAN, lease, lease, 1, false);
+}
+
 /* ---- The naming service ---- */
 
 /* Its row, its node's row, and its timer or session. */
@@ -121,6 +128,35 @@ static void item_add(struct preload *preload, const struct naming_item *item)
     (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, names_row_key(&node, key));
     if (item->lease != 0) {
         lease_add(preload, item->lease);
+    }
+}
+
+/* The sessions that end if this check fails or goes. NULL: all of the node. */
+static void sessions_add(struct preload *preload, const struct names *names, const char *node,
+                         const char *check)
+{
+    struct naming_cursor cursor;
+    naming_seek(&names->stored, NAMING_SESSION_CHECKS, node, check, &cursor);
+    for (const struct naming_item *session; (session = naming_next(&cursor)) != NULL;) {
+        item_add(preload, session);
+        lease_keys_add(preload, session->lease);
+    }
+}
+
+/* The checks that go with this service, and their timers and sessions. NULL: all of the node. */
+static void checks_add(struct preload *preload, const struct names *names, const char *node,
+                       const char *service)
+{
+    struct naming_cursor cursor;
+    naming_seek(&names->stored, NAMING_CHECKS_BY_SERVICE, node, service, &cursor);
+    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
+        item_add(preload, check);
+        if (service != NULL) {
+            sessions_add(preload, names, node, check->id);
+        }
+    }
+    if (service == NULL) {
+        sessions_add(preload, names, node, NULL);
     }
 }
 
@@ -151,6 +187,14 @@ static void step_add(struct preload *preload, const struct names *names,
     item_add(preload, stored != NULL ? stored : &item);
     if (stored != NULL && (verb == NAMING_REMOVE || verb == NAMING_TRIM)) {
         dependents_add(preload, stored);
+        if (stored->kind <= NAMING_SERVICE) {
+            checks_add(preload, names, stored->node,
+                       stored->kind == NAMING_SERVICE ? stored->id : NULL);
+        }
+    }
+    if (stored != NULL && stored->kind == NAMING_CHECK &&
+        (verb == NAMING_REMOVE || item.status == NAMING_CRITICAL)) {
+        sessions_add(preload, names, stored->node, stored->id);
     }
 }
 
@@ -184,11 +228,16 @@ static void lease_op_add(struct preload *preload, const struct names *names,
     }
     rows_add(preload, STORE_ROW_LEASE, lease, lease, 1, false);
     if (command->type == COMMAND_LEASE_END) {
-        rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, COMMAND_RANGE_KEYS_MAX, true);
-        rows_add(preload, STORE_ROW_ORPHAN, lease, lease, 1, false);
+        lease_keys_add(preload, lease);
         const struct naming_item *item = naming_find_lease(&names->stored, lease);
         if (item != NULL) {
             item_add(preload, item);
+        }
+        if (item != NULL && item->kind == NAMING_CHECK) { /* It fails, or takes its service along */
+            const struct naming_item service = {
+                .kind = NAMING_SERVICE, .node = item->node, .id = item->service};
+            item_add(preload, &service);
+            checks_add(preload, names, item->node, item->service);
         }
     }
 }

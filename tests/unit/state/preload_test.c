@@ -107,15 +107,22 @@ static void the_end_of_a_lease_finds_its_keys_and_rows(void **state)
     apply_without_waiting(node, COMMAND_LEASE_END, 1);
 }
 
-/* Makes ops[i] a step for the node "n", or for one of its services. */
+/* Makes ops[i] a step for the node "n", or for one of its services, or for check number `port` of that. */
 static void step_set(size_t i, const unsigned char *verb, enum naming_kind kind, uint64_t port)
 {
     static unsigned char bytes[KEYS][512];
-    char id[16], details[400];
-    snprintf(id, sizeof(id), "%zu", i);
+    char id[24], service[24], details[400];
+    snprintf(service, sizeof(service), "%zu", i);
+    snprintf(id, sizeof(id), "%zu", kind == NAMING_CHECK ? i + KEYS * (size_t)port : i);
     snprintf(details, sizeof(details), "{\"a\":\"%0380d\"}", 0);
-    const struct naming_item item = {
-        .kind = kind, .node = "n", .id = id, .name = "web", .details = details, .port = port};
+    const struct naming_item item = {.kind = kind,
+                                     .node = "n",
+                                     .id = id,
+                                     .name = "web",
+                                     .details = details,
+                                     .port = port,
+                                     .service = kind == NAMING_CHECK ? service : NULL,
+                                     .ttl_ms = kind == NAMING_CHECK ? 60000 : 0};
     naming_item_encode(&item, bytes[i]);
     ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
                                  .key = verb,
@@ -153,6 +160,21 @@ static void a_node_that_goes_finds_the_rows_of_its_services(void **state)
     struct node *node = services_evicted();
     step_set(0, &verb, NAMING_NODE, 0);
     apply_without_waiting(node, COMMAND_NAMING, 1);
+}
+
+static void a_node_that_goes_finds_the_timers_of_its_checks(void **state)
+{
+    static const unsigned char set = NAMING_SET, verb = NAMING_REMOVE;
+    struct node *node = services_evicted();
+    /* So many that they are not read ahead with their neighbours. */
+    for (uint64_t check = 0; check < 16; check++) {
+        for (size_t i = 1; i < KEYS; i++) {
+            step_set(i, &set, NAMING_CHECK, check);
+        }
+        assert_int_equal(apply(node, COMMAND_NAMING, ops, KEYS).status, 0);
+    }
+    step_set(0, &verb, NAMING_NODE, 0);
+    apply_without_waiting(node_evict(node), COMMAND_NAMING, 1);
 }
 
 static int expiring_count(void *context, const void *key, size_t key_len, uint64_t mod_revision,
@@ -193,6 +215,7 @@ int main(void)
         IN_FOLDER(a_range_finds_its_keys_and_rows),
         IN_FOLDER(the_end_of_a_lease_finds_its_keys_and_rows),
         IN_FOLDER(registrations_find_their_rows),
+        IN_FOLDER(a_node_that_goes_finds_the_timers_of_its_checks),
         IN_FOLDER(a_node_that_goes_finds_the_rows_of_its_services),
         IN_FOLDER(the_leader_finds_the_keys_that_have_ended),
         IN_FOLDER(the_leader_finds_the_keys_of_a_lease),
