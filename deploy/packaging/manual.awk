@@ -1,7 +1,7 @@
 # Turns a help text into a manual page. Variables: name, section, see_also, version, date.
 #
-# A help text has a line "Usage:", a summary, and then headings, paragraphs and indented lists. An item of a list
-# is a term and its explanation, which continues on lines that are indented further.
+# A help text has a line "Usage:", a summary, and then headings, paragraphs, examples and lists. An item of a list
+# is an indented term and its explanation, which continues on lines that are indented further.
 
 function escaped(text) {
     sub(/^ +/, "", text)
@@ -41,7 +41,13 @@ END {
     for (i = 2; i <= NR; i++) {
         line = lines[i]
         if (line == "") continue
-        if (line ~ /^  [^ ]|^      --/) {
+        if (lines[i - 2] ~ /^  -V, --version/ && line !~ /^[A-Za-z]+:$/) print ".SH USAGE"
+        if (line ~ /^  (tierkv |[{])/) {
+            print ".IP\n.EX"
+            for (; lines[i] ~ /^  /; i++) print escaped(lines[i])
+            print ".EE\n.nh"
+            i--
+        } else if (line ~ /^  [^ ]|^      --/) {
             item(line)
         } else if (lines[i - 1] == "" && line ~ /^[A-Z][A-Za-z ]*:?$/ && length(line) < 40) {
             sub(/:$/, "", line)
