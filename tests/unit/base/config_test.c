@@ -41,6 +41,28 @@ static void a_flag_beats_the_environment_which_beats_the_file(void **unused)
     config_close(&loaded.config);
 }
 
+static void assert_data_dir(const char *state_directory, const char *file, const char *expected)
+{
+    char *argv[] = {(char[]){"tierkvd"}, (char[]){"--print-config"}};
+    struct loaded loaded = {0};
+    setenv("STATE_DIRECTORY", state_directory, 1);
+    setenv("TIERKV_CONFIG", file_with(file), 1);
+    loaded.result = config_load(&loaded.config, 2, argv, &loaded.action, loaded.error_text,
+                                sizeof(loaded.error_text));
+    unsetenv("STATE_DIRECTORY");
+    unsetenv("TIERKV_CONFIG");
+    assert_loads(&loaded);
+    assert_string_equal(loaded.config.data_dir, expected);
+    config_close(&loaded.config);
+}
+
+static void one_state_directory_is_the_default_of_data_dir(void **unused)
+{
+    assert_data_dir("/state", "", "/state");
+    assert_data_dir("/state", "data_dir: /ssd\n", "/ssd");
+    assert_data_dir("/one:/two", "", "");
+}
+
 static void an_empty_environment_variable_counts_as_not_set(void **unused)
 {
     setenv("TIERKV_HEARTBEAT", "", 1);
@@ -459,6 +481,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_given_leaves_the_defaults),
         cmocka_unit_test(a_flag_beats_the_environment_which_beats_the_file),
+        cmocka_unit_test(one_state_directory_is_the_default_of_data_dir),
         cmocka_unit_test(an_empty_environment_variable_counts_as_not_set),
         cmocka_unit_test(the_file_may_be_named_in_the_environment),
         cmocka_unit_test(a_file_of_comments_only_changes_nothing),
