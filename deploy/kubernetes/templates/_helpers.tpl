@@ -55,3 +55,35 @@ env:
   - {name: TIERKV_KEY_FILE, value: /tls/admin/tls.key}
   {{- end }}
 {{- end }}
+
+{{/* The settings of all nodes. It starts within the list of variables. */}}
+{{- define "tierkv.settings" }}
+  - {name: TIERKV_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  - {name: TIERKV_DATA_DIR, value: /data}
+  - {name: TIERKV_COLD_DIR, value: /cold}
+  - {name: TIERKV_HTTP_LISTEN, value: "0.0.0.0:8091"}
+  - {name: TIERKV_RAFT_LISTEN, value: "0.0.0.0:8089"}
+  - {name: TIERKV_ETCD_LISTEN, value: "0.0.0.0:2379"}
+  - {name: TIERKV_METRICS_LISTEN, value: "0.0.0.0:8093"}
+  - {name: TIERKV_HTTP_ADDRESS, value: "$(TIERKV_NODE_ID).{{ include "tierkv.domain" . }}:8091"}
+  - {name: TIERKV_RAFT_ADDRESS, value: "$(TIERKV_NODE_ID).{{ include "tierkv.domain" . }}:8089"}
+  - {name: TIERKV_INITIAL_CLUSTER, value: {{ include "tierkv.founders" . | quote }}}
+  - {name: TIERKV_REJOIN, value: "true"}
+  - {name: TIERKV_LEAVE_ON_STOP, value: "true"}
+  - {name: TIERKV_FORWARD, value: "true"}
+  {{- if .Values.tls.enabled }}
+  - {name: TIERKV_TLS_AUTHORITY, value: /tls/node/ca.crt}
+  - {name: TIERKV_TLS_CERTIFICATE, value: /tls/node/tls.crt}
+  - {name: TIERKV_TLS_KEY, value: /tls/node/tls.key}
+  {{- else }}
+  - {name: TIERKV_INSECURE, value: "true"}
+  {{- end }}
+{{- with .Values.settings }}
+args:
+  {{- range $setting, $value := . }}
+  {{- /* Helm would print a million as 1e+06. */}}
+  {{- $text := ternary (toJson $value) (join "," $value) (kindIs "float64" $value) }}
+  - {{ printf "--%s=%s" (replace "_" "-" $setting) $text | quote }}
+  {{- end }}
+{{- end }}
+{{- end }}
