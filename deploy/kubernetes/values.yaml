@@ -39,6 +39,10 @@ service:
   annotations: {}
 clusterDomain: cluster.local
 
+serviceMonitor: # For the Prometheus operator
+  enabled: false
+  labels: {} # Those that your Prometheus selects, such as {release: kube-prometheus-stack}
+
 # For voters and observers. A node sizes its hot tier from the memory limit.
 resources:
   requests: {cpu: 100m, memory: 1Gi}
@@ -46,7 +50,7 @@ resources:
 affinity: {} # If empty, the pods prefer different machines and zones
 podAnnotations: {}
 
-# For the jobs that add the administrator and make backups.
+# For the jobs that check the settings, add the administrator and make backups.
 jobResources:
   requests: {cpu: 50m, memory: 64Mi}
   limits: {memory: 256Mi}

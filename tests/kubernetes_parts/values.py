@@ -13,11 +13,20 @@ REFUSALS = {
 
 
 def wrong_values_are_refused(machine: Machine) -> None:
-    machine.run("helm", "lint", "--strict", "--kube-version=1.30.0", CHART)
+    machine.run("helm", "lint", "--strict", "--kube-version=1.30.0", "--set=serviceMonitor.enabled=true",
+                CHART)
     for value, cause in REFUSALS.items():
         result = machine.attempt("helm", "template", "kv", CHART, "--set", value)
         expect(f"{value}: {result.stderr}", (result.returncode, cause in result.stderr), (1, True))
     machine.say("wrong values are refused")
+
+
+def a_mistyped_setting_restarts_no_pod(release: Release) -> None:
+    pods = release.pods()
+    result = release.machine.attempt("helm", "upgrade", "kv", CHART, f"--namespace={release.name}",
+                                     "--reuse-values", "--set", "settings.warm-byte=1GiB")
+    expect(result.stderr, (result.returncode, "did you mean --warm-bytes" in result.stderr), (1, True))
+    expect("the pods", release.pods(), pods)
 
 
 def it_runs_without_tls(machine: Machine) -> None:
@@ -26,6 +35,7 @@ def it_runs_without_tls(machine: Machine) -> None:
     machine.wait("anybody may write", lambda: machine.attempt(
         "curl", "-f", "-XPUT", "-d1", "http://kv.plain.svc.cluster.local:8091/key/a").returncode == 0)
     expect("the value", release.tierkv("get", "a"), "1")
+    a_mistyped_setting_restarts_no_pod(release)
     release.remove()
     machine.say("it runs without TLS")
 
