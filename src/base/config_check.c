@@ -225,7 +225,7 @@ static int pair_check(struct config_objection *objection, enum config_setting se
 {
     return (*certificate == '\0') == (*key == '\0')
                ? 0
-               : refuse(objection, setting, "and %s need each other", key_name);
+               : refuse(objection, setting, "must be set together with %s", key_name);
 }
 
 static int tls_check(struct config_objection *objection, const struct config *config)

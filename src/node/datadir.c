@@ -9,6 +9,7 @@
  */
 #include "node/datadir.h"
 
+#include "base/clock.h"
 #include "base/file_exists.h"
 #include "base/file_replace.h"
 
@@ -336,11 +337,11 @@ static int state_entry_check(const struct opening *opening, const char *path, co
     return result;
 }
 
-static int state_create(struct opening *opening)
+static int state_create(struct opening *opening, uint64_t state)
 {
     struct datadir *datadir = &opening->datadir;
     int result = -1;
-    datadir->state = 1;
+    datadir->state = state;
     char *number = path_make(opening, "%s/%" PRIu64, opening->state_directory, datadir->state);
     if (number != NULL && state_paths_make(opening) == 0 &&
         directory_each(opening, opening->state_directory, state_entry_check) == 0 &&
@@ -395,10 +396,12 @@ static int state_find(struct opening *opening)
         return -1;
     }
     if (has_cold == 0) {
-        return fail(opening,
-                    "%s is missing, but holds the cold values of %s: is its disk mounted? "
-                    "If it is lost, --rejoin gets all data from the other nodes",
-                    opening->datadir.cold_path, opening->directory);
+        return fail(
+            opening,
+            "%s is missing, but holds the cold values of %s: is its disk mounted? "
+            "After a change of cold_dir, move the former one's files there. If they are lost, "
+            "--rejoin gets all data from the other nodes",
+            opening->datadir.cold_path, opening->directory);
     }
     return others_remove(opening, opening->state_directory) == 0 &&
                    others_remove(opening, opening->cold_directory) == 0
@@ -445,7 +448,7 @@ static int open_all(struct opening *opening, const char *cold_directory)
         lock_take(opening, opening->cold_directory, &datadir->cold_lock_fd) != 0) {
         return -1;
     }
-    return old ? state_find(opening) : state_create(opening);
+    return old ? state_find(opening) : state_create(opening, 1);
 }
 
 int datadir_open(const char *directory, const char *cold_directory, struct datadir *ret_datadir,
@@ -616,10 +619,9 @@ const char *datadir_loss(const char *directory, const char *cold_directory)
     return loss;
 }
 
-/* The mark goes last. */
 static int all_remove(const struct opening *opening)
 {
-    static const char *const names[] = {"state", "log", "raft", "restore", "node", "node.wrong"};
+    static const char *const names[] = {"state", "log", "raft", "restore", "node"};
     int result = others_remove(opening, opening->cold_directory) == 0 &&
                          tree_remove(opening, opening->datadir.history_path) == 0
                      ? directory_sync(opening, opening->cold_directory)
@@ -632,6 +634,17 @@ static int all_remove(const struct opening *opening)
         free(path);
     }
     return result;
+}
+
+/* The new state gets a number that no earlier one had. If the disk was only unmounted and returns, its files are
+ * then not taken for those of this state. The mark goes last. */
+static int state_renew(struct opening *opening, const char *mark_path)
+{
+    return all_remove(opening) == 0 && directory_make(opening, opening->state_directory) == 0 &&
+                   state_create(opening, clock_wall_ms()) == 0 &&
+                   tree_remove(opening, mark_path) == 0
+               ? directory_sync(opening, opening->directory)
+               : -1;
 }
 
 int datadir_empty(const char *directory, const char *cold_directory, char *error_text,
@@ -650,7 +663,7 @@ int datadir_empty(const char *directory, const char *cold_directory, char *error
         directory_make(&opening, opening.cold_directory) == 0 &&
         lock_take(&opening, opening.cold_directory, &opening.datadir.cold_lock_fd) == 0) {
         result = file_replace(mark_path, mark, strlen(mark)) == 0
-                     ? all_remove(&opening)
+                     ? state_renew(&opening, mark_path)
                      : fail_errno(&opening, "write", mark_path);
     }
     free(mark_path);

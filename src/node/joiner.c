@@ -320,6 +320,10 @@ static enum outcome newcomer_try(struct joiner *joiner)
     case DISCOVERY_JOIN:
         return joining_request(joiner);
     case DISCOVERY_FOUND:
+        snprintf(joiner->reason, sizeof(joiner->reason),
+                 "this node forms the cluster when no member of an earlier one has called it for "
+                 "three election "
+                 "timeouts. If some do, stop them, or recover from one with --force-new-cluster");
         return options->found(options->context) ? OUTCOME_FOUNDS : OUTCOME_AGAIN;
     default:
         return OUTCOME_AGAIN;

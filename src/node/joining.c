@@ -1,6 +1,7 @@
 /* See joining.h. The joiner calls this file's functions on its own thread. */
 #include "node/joining.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/service.h"
 #include "base/signals.h"
@@ -86,13 +87,24 @@ static void endpoints_collect(void *context, char *ret_text, size_t size)
     }
 }
 
-/* Founds the cluster: the main thread starts the replica again as the founder. */
+/* A voter without a leader calls all others within two election timeouts. */
+static void founding_defer(struct joining *joining)
+{
+    joining->founds_from_ms = clock_now_ms() + 3 * joining->config->election_timeout;
+}
+
+/* Founds the cluster: the main thread starts the replica again as the founder. Not while members outside
+ * initial_cluster, which have kept their data, still call this node. */
 static bool cluster_found(void *context)
 {
     struct joining *joining = context;
     struct replica_status status;
     replica_status(joining->replica, &status);
-    if (!status.empty) {
+    if (*status.join_refusal != '\0') {
+        replica_join_refused(joining->replica, "");
+        founding_defer(joining);
+    }
+    if (!status.empty || clock_now_ms() < joining->founds_from_ms) {
         return false;
     }
     joining->founds = true;
@@ -210,6 +222,21 @@ static const char *observer_obstacle(const struct joining *joining, const char *
                                        : NULL;
 }
 
+/* The usual mistake: the node ran once before it got the settings of its cluster. */
+static void solitude_tell(const struct joining *joining, const struct replica_status *status)
+{
+    const struct config *config = joining->config;
+    if (status->n_members == 1 && status->members[0].raft_id == replica_raft_id(joining->replica) &&
+        !joining->founds && !config->force_new_cluster &&
+        (*config->join != '\0' || strchr(config->initial_cluster, ',') != NULL)) {
+        log_warning(
+            "this node has a cluster of its own, and joins no other",
+            LOG_TEXT("advice",
+                     "if it is to follow join or initial_cluster, empty data_dir and cold_dir. "
+                     "Not if the other nodes are to join this one"));
+    }
+}
+
 /* A new node joins. A member whose address or version has changed reports that. A former member
  * finds out whether it still belongs to the cluster. */
 int joining_start(struct joining *joining, struct replica *replica, const char *http_address,
@@ -233,6 +260,10 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     }
     if (*ret_reason != NULL) {
         return -1;
+    }
+    solitude_tell(joining, &status);
+    if (config->rejoin) {
+        founding_defer(joining);
     }
     const bool is_told = *config->join != '\0' || *config->initial_cluster != '\0';
     const struct joiner_options options = {

@@ -19,9 +19,10 @@ struct joining {
     const char *http_address, *raft_address; /* Advertised */
     const char *etcd_address;                /* The same; empty: none */
     char endpoints[16384];                   /* To ask: two settings and the members */
-    char founder[256];  /* The first node in initial_cluster; empty if not set */
-    char obstacle[512]; /* Why joining_start() has failed */
-    bool founds;        /* This node founds the cluster of initial_cluster */
+    char founder[256];       /* The first node in initial_cluster; empty if not set */
+    char obstacle[512];      /* Why joining_start() has failed */
+    uint64_t founds_from_ms; /* Until then, members of an earlier cluster may object */
+    bool founds;             /* This node founds the cluster of initial_cluster */
 };
 
 /* Call this before the replica starts: reads from the settings who founds the cluster. */

@@ -114,6 +114,38 @@ static void without_a_quorum_of_the_others_nothing_is_deleted(void **state)
     cluster_stop(cluster);
 }
 
+static void a_cold_disk_that_was_only_unmounted_is_not_taken_for_the_new_one(void **state)
+{
+    start(3, "--rejoin");
+    for (size_t i = 1; i <= 2; i++) {
+        cluster_node_kill(cluster, 2);
+        setting_add(2, "cold-dir", path_of(2, i == 1 ? ".below" : ".cold"));
+        expect_return(2);
+        cluster_wait_logged(cluster, 2, "deletes the rest of its data", i);
+    }
+    cluster_stop(cluster);
+}
+
+static void empty_founders_form_no_second_cluster_beside_a_survivor(void **state)
+{
+    start(4, "--rejoin");
+    for (size_t i = 0; i < 3; i++) {
+        cluster_node_kill(cluster, i);
+        temp_folder_remove(path_of(i, ".cold"));
+        temp_folder_remove(path_of(i, ""));
+    }
+    WAIT_UNTIL(http_says(cluster_address(cluster, 3), "/readyz", 503, "no_leader"));
+    const size_t waits = cluster_logged(cluster, 0, "attempts=8");
+    for (size_t i = 0; i < 3; i++) {
+        cluster_node_start(cluster, i);
+    }
+    cluster_wait_logged(cluster, 0, "attempts=8", waits + 1);
+    assert_int_equal(cluster_logged(cluster, 0, "event=\"this node forms the cluster"), 1);
+    cluster_node_stop(cluster, 3);
+    cluster_node_wait_ready(cluster, 0);
+    cluster_stop(cluster);
+}
+
 static void an_outdated_volume_joins_again(void **state)
 {
     start(3, "--rejoin");
@@ -191,6 +223,10 @@ int main(void)
         cmocka_unit_test_teardown(a_founder_that_loses_either_disk_or_both_takes_its_place_again,
                                   cluster_teardown),
         cmocka_unit_test_teardown(without_a_quorum_of_the_others_nothing_is_deleted,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_cold_disk_that_was_only_unmounted_is_not_taken_for_the_new_one,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(empty_founders_form_no_second_cluster_beside_a_survivor,
                                   cluster_teardown),
         cmocka_unit_test_teardown(an_outdated_volume_joins_again, cluster_teardown),
         cmocka_unit_test_teardown(another_node_with_the_same_name_takes_no_place_and_says_why,

@@ -138,11 +138,24 @@ static void data_judge(struct replica *replica, const struct preamble *preamble)
     }
     snprintf(reason + n, sizeof(reason) - (size_t)n,
              ". Start it with --join%s and with data-dir and cold-dir empty, then run "
-             "tierkv members replace %s",
+             "tierkv members replace %s. With --rejoin, the next start does that for an old copy",
              replica->options.restored_cluster_id != 0 ? " instead of --restore" : "",
              replica->identity.name);
     replica_wrong_data_found(replica, reason);
     driver_fail(&replica->driver, "%s", reason);
+}
+
+/* An empty node that is called as a member must not found a cluster: see cluster_found in node/joining.c. */
+static void claim_note(struct replica *replica, const struct preamble *preamble)
+{
+    const struct identity *own = &replica->identity;
+    if (own->cluster_id == 0 && preamble->cluster_id != 0 &&
+        preamble->destination == own->raft_id && *replica->status.published.join_refusal == '\0') {
+        char reason[REPLICA_REFUSAL_BYTES];
+        snprintf(reason, sizeof(reason), "%s knows this node as a member with other data",
+                 preamble->address);
+        replica_join_refused(replica, reason);
+    }
 }
 
 bool admission_admit(void *context, const struct preamble *preamble)
@@ -158,6 +171,7 @@ bool admission_admit(void *context, const struct preamble *preamble)
         }
         return replica_loop_ended(&replica->loop) == 0 && !replica->driver.closing;
     }
+    claim_note(replica, preamble);
     uint64_t now = replica_now_ms(replica);
     /* The peer will soon try again, and others too. */
     if (now - replica->admission.refusal_logged_ms >= REFUSAL_LOG_MS ||
