@@ -3,6 +3,7 @@
 #
 #   systemctl enable --now tierkv   starts the node. Set its cluster first, or it creates its own.
 #   systemctl reload tierkv         checks this file and applies it. The log names changes that need a restart.
+#   tierkvd --config /etc/tierkv.yaml --print-config   shows all settings that result.
 
 # The Raft log and the warm tier. Use an SSD: each write waits for an fsync here.
 # Create another directory with: install -d -o tierkv -g tierkv -m 700 DIRECTORY
