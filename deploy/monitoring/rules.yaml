@@ -171,6 +171,12 @@ groups:
         annotations:
           summary: "A certificate or a CA expires within 14 days."
 
+      - alert: TierKVCertificateRevoked
+        expr: tierkv_tls_revoked{job="tierkv"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} is revoked. Peers refuse its next connection."
+
       - alert: TierKVCertificateNotLoaded
         expr: increase(tierkv_tls_reloads_total{job="tierkv", result="failed"}[15m]) > 0
         labels: {severity: warning}

@@ -186,6 +186,7 @@ tests:
       - {series: 'tierkv_http_refused_total{job="tierkv", instance="a", reason="busy"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_check_late_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_tiers_scrub_damages_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_tls_revoked{job="tierkv", instance="a"}', values: '0x5 1x14'}
       - {series: 'tierkv_tls_reloads_total{job="tierkv", instance="a", result="failed"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_logins_total{job="tierkv", instance="a", result="slowed"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_audit_lines_lost_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
@@ -205,6 +206,7 @@ tests:
           - {labels: '{alertname="TierKVChecksLate", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVDataCorrupt", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVCertificateNotLoaded", instance="a", result="failed"}', value: 1}
+          - {labels: '{alertname="TierKVCertificateRevoked", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVLoginsThrottled"}', value: 1}
           - {labels: '{alertname="TierKVAuditLinesLost", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVKeepWarmTooLarge"}', value: 1}

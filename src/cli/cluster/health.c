@@ -4,6 +4,9 @@
 #include "client/row.h"
 
 #include <inttypes.h>
+#include <poll.h>
+
+#define ELECTION_LOOK_MS 250
 
 static void report_print(const json_t *report)
 {
@@ -29,14 +32,28 @@ static void report_print(const json_t *report)
     }
 }
 
+/* A quorum without a leader is about to elect one. */
+static bool is_electing(const json_t *report)
+{
+    return row_says(report, "leader", "") &&
+           row_number(report, "voters_working") > row_number(report, "voters") / 2;
+}
+
 int cli_run_health(struct cli *cli, char **arguments, int n)
 {
     static struct survey survey;
     (void)arguments;
     (void)n;
-    int code = survey_take(cli, &survey);
-    json_t *report = judge_cluster(&survey, cli_now_ms(CLOCK_REALTIME) / 1000);
-    survey_close(&survey);
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + cli->timeout_ms;
+    json_t *report = NULL;
+    int code;
+    do {
+        poll(NULL, 0, report != NULL ? ELECTION_LOOK_MS : 0);
+        json_decref(report);
+        code = survey_take(cli, &survey);
+        report = judge_cluster(&survey, cli_now_ms(CLOCK_REALTIME) / 1000);
+        survey_close(&survey);
+    } while (is_electing(report) && cli_now_ms(CLOCK_MONOTONIC) < until_ms);
     if (report == NULL) {
         return cli_no_memory();
     }

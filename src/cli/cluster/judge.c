@@ -25,8 +25,8 @@
       "Start the missing voters, and check the network between them. If a majority is lost for "   \
       "good, see tierkvd --force-new-cluster.")                                                    \
     X(UNREACHABLE, "unreachable", true,                                                            \
-      "Start it, or check the network. If it is lost for good, add a node and run: tierkv "        \
-      "members remove NAME")                                                                       \
+      "Start it, or check the network. If it is lost for good, start an empty node in its "        \
+      "place and run: " REPLACE)                                                                   \
     X(NO_ACCESS, "no_access", true,                                                                \
       "Check its certificate and its log. A node that lost its data knows no users; then "         \
       "run: " REPLACE)                                                                             \
@@ -47,6 +47,8 @@
     X(COLD_DISK, "cold_disk", false, "Check the disk of cold-dir, and the node's log.")            \
     X(DISK_CORRUPT, "disk_corrupt", false, "Replace the disk, " REFILL)                            \
     X(CERTIFICATE, "certificate_expires", false,                                                   \
+      "Give the node a new one: tierkv certificates node NAME --renew")                            \
+    X(REVOKED, "certificate_revoked", true,                                                        \
       "Give the node a new one: tierkv certificates node NAME --renew")                            \
     X(AUTHORITY, "authority_expires", false,                                                       \
       "Add a new authority to the file on all nodes, renew all certificates with it, then remove " \
@@ -78,7 +80,7 @@ struct judge {
     const char *leader; /* NULL: none answers */
     json_t *findings, *members;
     int n_voters, n_working; /* Both count voters */
-    bool states_differ, no_memory;
+    bool states_differ, refuses_writes, no_memory;
     /* The member that is being judged; NULL: the whole cluster */
     const char *name;
     bool works;
@@ -91,7 +93,12 @@ __attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum
     va_start(arguments, format);
     json_t *message = json_vsprintf(format, arguments);
     va_end(arguments);
-    const char *advice = kinds[finding].advice, *gap = strstr(advice, "NAME");
+    const char *advice = kinds[finding].advice;
+    if (judge->leader == NULL && strstr(advice, REPLACE) != NULL) {
+        advice = "Bring it back with its data if you can, and delete nothing: replacing it needs a "
+                 "leader.";
+    }
+    const char *gap = strstr(advice, "NAME");
     json_t *filled = gap != NULL && judge->name != NULL
                          ? json_sprintf("%.*s%s%s", (int)(gap - advice), advice, judge->name,
                                         gap + strlen("NAME"))
@@ -189,8 +196,11 @@ static void space_judge(struct judge *judge, const struct survey_node *node, con
 static void disks_judge(struct judge *judge, const struct survey_node *node)
 {
     const json_t *tiers = json_object_get(node->status, "tiers");
-    if (has_reason(node, "no_space") ||
-        json_is_true(json_object_get(json_object_get(node->status, "raft"), "no_space"))) {
+    /* A sound leader also refuses writes if its followers are full. */
+    if (strstr(node->cause, "no majority of the nodes") != NULL) {
+        judge->refuses_writes = true;
+    } else if (has_reason(node, "no_space") ||
+               json_is_true(json_object_get(json_object_get(node->status, "raft"), "no_space"))) {
         note(judge, FINDING_DISK_FULL, "%s",
              has_reason(node, "no_space") ? node->cause
                                           : "it lacks disk space, and refuses writes");
@@ -248,6 +258,10 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
         disks_judge(judge, node);
         expiry_judge(judge, node, FINDING_CERTIFICATE, "certificate");
         expiry_judge(judge, node, FINDING_AUTHORITY, "authority");
+        if (metric(node, "tierkv_tls_revoked", "") > 0) {
+            note(judge, FINDING_REVOKED,
+                 "its certificate is revoked, so peers refuse its next connection");
+        }
         hash_judge(judge, status);
     }
     if (row_says(row, "role", "voter")) {
@@ -299,7 +313,8 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
     versions_judge(&judge);
 
     const int quorum = judge.n_voters / 2 + 1;
-    const bool is_safe = judge.leader != NULL && judge.n_working >= quorum && !judge.states_differ;
+    const bool is_safe = judge.leader != NULL && judge.n_working >= quorum &&
+                         !judge.states_differ && !judge.refuses_writes;
     const char *status = survey->view == NULL                  ? "unknown"
                          : !is_safe                            ? "critical"
                          : json_array_size(judge.findings) > 0 ? "warning"

@@ -36,6 +36,7 @@ struct tls {
     pthread_mutex_t mutex; /* The thread alone changes the next two, and reads them without it */
     struct material material;
     SSL_CTX *contexts[TLS_USES];
+    bool is_revoked; /* A certificate of this node, by its own lists */
     pthread_cond_t wake;
     bool stopping;
     char node[TLS_NAME_BYTES]; /* This node's name; empty until it is claimed */
@@ -137,7 +138,10 @@ static int files_load(struct tls *tls, struct tls_problem *problem)
         return -1;
     }
     struct material former = tls->material;
+    const bool is_revoked =
+        material_is_revoked(&material, TLS_CLIENTS) || material_is_revoked(&material, TLS_PEERS);
     pthread_mutex_lock(&tls->mutex);
+    tls->is_revoked = is_revoked;
     tls->material = material;
     pthread_mutex_unlock(&tls->mutex);
     material_free(&former);
@@ -423,5 +427,7 @@ void tls_metrics_render(struct tls *tls, struct metrics_text *text)
                                (double)expiry_first_s(certificates));
         }
     }
+    metrics_render_one(text, "tierkv_tls_revoked", "gauge",
+                       "1 if a certificate of this node is revoked", tls->is_revoked);
     pthread_mutex_unlock(&tls->mutex);
 }

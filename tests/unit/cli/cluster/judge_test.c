@@ -47,6 +47,7 @@ static const struct story {
      .metrics =
          EXPIRY("clients", "certificate") "2e9\n" EXPIRY("peers", "certificate") "1001209599\n"},
     {"b", "warning 1 b:authority_expires", .metrics = EXPIRY("peers", "authority") "5\n"},
+    {"b", "warning 0 b:certificate_revoked", .metrics = "tierkv_tls_revoked 1\n"},
     {"bd", "warning 1 :mixed_versions", .status = "{\"version\":\"0.1.0\"}"},
     {"b", "critical 0 b:state_differs", .status = "{\"state_hash\":\"2\"}"},
     {"b", "healthy 1", .status = "{\"state_hash\":\"2\",\"applied_index\":8}"},
