@@ -93,12 +93,7 @@ __attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum
     va_start(arguments, format);
     json_t *message = json_vsprintf(format, arguments);
     va_end(arguments);
-    const char *advice = kinds[finding].advice;
-    if (judge->leader == NULL && strstr(advice, REPLACE) != NULL) {
-        advice = "Bring it back with its data if you can, and delete nothing: replacing it needs a "
-                 "leader.";
-    }
-    const char *gap = strstr(advice, "NAME");
+    const char *advice = kinds[finding].advice, *gap = strstr(advice, "NAME");
     json_t *filled = gap != NULL && judge->name != NULL
                          ? json_sprintf("%.*s%s%s", (int)(gap - advice), advice, judge->name,
                                         gap + strlen("NAME"))
@@ -296,6 +291,18 @@ static void versions_judge(struct judge *judge)
     }
 }
 
+static void replacements_withdraw(struct judge *judge)
+{
+    static const char advice[] =
+        "Bring it back with its data if you can, and delete nothing: replacing it needs a quorum.";
+    for (size_t i = 0; i < json_array_size(judge->findings); i++) {
+        json_t *finding = json_array_get(judge->findings, i);
+        if (strstr(row_text(finding, "advice"), "members replace") != NULL) {
+            judge->no_memory |= json_object_set_new(finding, "advice", json_string(advice)) != 0;
+        }
+    }
+}
+
 json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
 {
     struct judge judge = {
@@ -313,6 +320,9 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
     versions_judge(&judge);
 
     const int quorum = judge.n_voters / 2 + 1;
+    if (judge.leader == NULL || judge.n_working < quorum) {
+        replacements_withdraw(&judge);
+    }
     const bool is_safe = judge.leader != NULL && judge.n_working >= quorum &&
                          !judge.states_differ && !judge.refuses_writes;
     const char *status = survey->view == NULL                  ? "unknown"

@@ -99,6 +99,8 @@ static void each_fault_has_its_finding_and_its_cost(void **state)
             n +=
                 sprintf(text + n, " %s:%s", row_text(finding, "member"), row_text(finding, "code"));
             assert_null(strstr(row_text(finding, "advice"), "NAME"));
+            assert_false(row_says(report, "status", "critical") &&
+                         strstr(row_text(finding, "advice"), "members replace") != NULL);
         }
         assert_string_equal(text, stories[i].expected);
         json_decref(report);
