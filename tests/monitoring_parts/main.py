@@ -129,7 +129,7 @@ def check_metrics(stage: Stage) -> None:
     selectors = set(re.findall(r"\w+\{job=.*?\}", RULES))
     expect("the rules select existing series, but for TLS and observers",
            lambda: {selector for selector in selectors if not stage.query(selector)},
-           {'tierkv_tls_expiry_timestamp_seconds{job="tierkv"}',
+           {'tierkv_tls_expiry_timestamp_seconds{job="tierkv"}', 'tierkv_tls_revoked{job="tierkv"}',
             'tierkv_peer_up{job="tierkv", role="observer"}'})
 
 

@@ -73,7 +73,7 @@ void survey_node_ask(const struct cli *cli, struct survey_node *node)
     snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(node->endpoint) ? "" : "http://",
              node->endpoint);
     node->error = identity_client_open(cli, url, (cli->timeout_ms + 1) / 2, &client);
-    node->error = node->error == 0 ? pages_get(client, node) : node->error;
+    node->error = client != NULL ? pages_get(client, node) : node->error;
     snprintf(node->error_text, sizeof(node->error_text), "%s",
              client != NULL ? tierkv_client_error_text(client)
                             : "its address is missing or invalid");

@@ -1,7 +1,11 @@
 /* Each finding of tierkv health, from the answers of the voters a, b and c, and the observer d. */
-#include "cli/cluster/judge.c" /* The command line is no library */
+#include "cli/cluster/judge.h"
 
+#include "client/row.h"
 #include "lib/test.h"
+
+#include <inttypes.h>
+#include <string.h>
 
 #define NOW_S 1000000000
 #define EXPIRY(side, file)                                                                         \
