@@ -424,10 +424,11 @@ static void read_done(void *owner, int status, raft_index index)
     queue_return(replica, operation, status);
 }
 
-static void read_take(struct replica *replica, struct replica_operation *operation)
+void replica_loop_read(struct replica *replica, struct replica_operation *operation,
+                       struct driver_witness witness)
 {
     operation->replica_ = replica;
-    int rv = driver_read(&replica->driver, read_done, operation);
+    int rv = driver_read_witnessed(&replica->driver, witness, read_done, operation);
     if (rv != 0) {
         queue_return(replica, operation,
                      rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
@@ -452,7 +453,7 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
         }
         break;
     case REPLICA_READ_INDEX:
-        read_take(replica, operation);
+        replica_loop_read(replica, operation, (struct driver_witness){0});
         break;
     case REPLICA_HISTORY:
     case REPLICA_CHANGES:

@@ -54,6 +54,9 @@ void replica_loop_hooks_set(struct replica *replica);
 bool replica_loop_trace(struct replica *replica);
 /* Raft loop. Takes an admitted operation. */
 void replica_loop_take(struct replica *replica, struct replica_operation *operation);
+/* The same for a REPLICA_READ_INDEX, which that node may have passed on. */
+void replica_loop_read(struct replica *replica, struct replica_operation *operation,
+                       struct driver_witness witness);
 /* Any thread. The loop then looks for state transfers, a longer durable log and a stop. */
 void replica_loop_wake(struct replica *replica);
 /* Any thread. The loop returns all operations and ends. */

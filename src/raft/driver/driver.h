@@ -136,6 +136,12 @@ struct driver_peer {
 
 typedef void (*driver_read_done)(void *owner, int status, raft_index index);
 
+/* A node, and its term at some time after a read began. */
+struct driver_witness {
+    raft_id id;
+    raft_term term; /* 0: not known */
+};
+
 struct driver_read {
     driver_read_done done;
     void *owner;
@@ -249,6 +255,8 @@ int driver_snapshot(struct driver *driver, raft_index index, unsigned trailing, 
 
 /* Calls `done` once a read of the local state is linearizable. 0, RAFT_NOTLEADER or RAFT_NOMEM. */
 int driver_read(struct driver *driver, driver_read_done done, void *owner);
+int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
+                          driver_read_done done, void *owner);
 /* Whether a majority of the voters has answered that read round, or a later one. */
 bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce);
 

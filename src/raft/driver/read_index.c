@@ -9,7 +9,10 @@
  * All reads that wait when a round begins share it. A read that arrives during a round waits for
  * the next one. A read is served under two conditions. A majority of the voters has confirmed its
  * round, and the entries up to the commit index of its arrival are applied. A new leader serves no
- * read before an entry of its own term is committed: only then does it know which entries are. */
+ * read before an entry of its own term is committed: only then does it know which entries are.
+ *
+ * A voter that passes a read on names its term, which proves as much as its answer to a probe. Among
+ * three voters that is the majority, and the read needs no round. */
 #include "raft/driver/driver.h"
 
 #include <assert.h>
@@ -135,7 +138,30 @@ bool driver_read_result(struct driver *driver, const struct raft_message *messag
     return true; /* The core would take it for a conflict between the logs */
 }
 
+/* Whether the witness and this node are a majority of the voters, in the same term. */
+static bool witness_confirms(const struct driver *driver, struct driver_witness witness)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned voters = 0;
+    unsigned confirmations = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        if (server->role == RAFT_VOTER) {
+            voters++;
+            confirmations += server->id == driver->raft.id || server->id == witness.id;
+        }
+    }
+    return witness.term == driver->raft.current_term && term_established(driver) &&
+           confirmations > voters / 2;
+}
+
 int driver_read(struct driver *driver, driver_read_done done, void *owner)
+{
+    return driver_read_witnessed(driver, (struct driver_witness){0}, done, owner);
+}
+
+int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
+                          driver_read_done done, void *owner)
 {
     if (!driver_is_leader(driver)) {
         return RAFT_NOTLEADER;
@@ -147,7 +173,8 @@ int driver_read(struct driver *driver, driver_read_done done, void *owner)
     *read = (struct driver_read){.done = done,
                                  .owner = owner,
                                  .index = raft_commit_index(&driver->raft),
-                                 .nonce = driver->nonce + 1};
+                                 .nonce = driver->nonce + 1,
+                                 .confirmed = witness_confirms(driver, witness)};
     bool idle = driver->reads == NULL;
     *driver->reads_end = read;
     driver->reads_end = &read->next;

@@ -5,17 +5,17 @@
 
 #include "peer/messages.h"
 
-static void frame_open(struct replica *replica, enum forward_kind kind, raft_id from, uint64_t run,
-                       uint64_t number, const unsigned char *frame, size_t bytes)
+static void frame_open(struct replica *replica, enum forward_kind kind, struct driver_witness from,
+                       uint64_t run, uint64_t number, const unsigned char *frame, size_t bytes)
 {
     if (kind == FORWARD_REQUESTS) {
         forward_server_take(replica, from, run, number, frame, bytes);
     } else if (kind == FORWARD_HINTS_WANTED) {
-        hint_relay_asked(replica, from, run, number);
+        hint_relay_asked(replica, from.id, run, number);
     } else if (kind == FORWARD_HINTS) {
-        hint_relay_receive(replica, from, number, frame, bytes);
+        hint_relay_receive(replica, from.id, number, frame, bytes);
     } else if (kind != FORWARD_RESPONSES) {
-        confirm_receive(replica, kind, from, number);
+        confirm_receive(replica, kind, from.id, number);
     } else if (run == replica->run) {
         forward_client_receive(replica, number, frame, bytes);
     }
@@ -27,8 +27,9 @@ bool forward_deliver(struct replica *replica, struct forward_batch *batch, raft_
         return forward_batch_send(batch, &replica->driver, to);
     }
     for (size_t i = 0; i < batch->n; i++) {
-        frame_open(replica, batch->kind, to, batch->run, batch->frames[i].number,
-                   batch->payload + batch->frames[i].at, batch->frames[i].bytes);
+        frame_open(replica, batch->kind, (struct driver_witness){.id = to}, batch->run,
+                   batch->frames[i].number, batch->payload + batch->frames[i].at,
+                   batch->frames[i].bytes);
     }
     batch->n = batch->bytes = 0;
     return true;
@@ -41,10 +42,10 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
     if (kind == FORWARD_NONE) {
         return false;
     }
+    const struct driver_witness from = {.id = message->server_id, .term = append->leader_commit};
     for (unsigned i = 0; i < append->n_entries && replica_loop_ended(&replica->loop) == 0; i++) {
-        frame_open(replica, kind, message->server_id, append->prev_log_term,
-                   append->entries[i].term, append->entries[i].buf.base,
-                   append->entries[i].buf.len);
+        frame_open(replica, kind, from, append->prev_log_term, append->entries[i].term,
+                   append->entries[i].buf.base, append->entries[i].buf.len);
     }
     message_free(message);
     return true;

@@ -56,14 +56,14 @@ static void operation_returned(struct replica *replica, struct replica_operation
     done_append(replica, (struct response *)(void *)operation);
 }
 
-void forward_server_take(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
-                         const unsigned char *frame, size_t bytes)
+void forward_server_take(struct replica *replica, struct driver_witness from, uint64_t run,
+                         uint64_t number, const unsigned char *frame, size_t bytes)
 {
     struct response *response = calloc(1, sizeof(*response));
     if (response == NULL) {
         return;
     }
-    response->from = from;
+    response->from = from.id;
     response->run = run;
     response->number = number;
     struct replica_operation *operation = &response->operation;
@@ -74,10 +74,12 @@ void forward_server_take(struct replica *replica, raft_id from, uint64_t run, ui
     }
     operation->status =
         confirm_is_outdated(replica, operation) ? REPLICA_BUSY : replica_admit(replica, operation);
-    if (operation->status == 0) {
-        replica_loop_take(replica, operation);
-    } else {
+    if (operation->status != 0) {
         done_append(replica, response);
+    } else if (operation->type == REPLICA_READ_INDEX && replica_loop_ended(&replica->loop) == 0) {
+        replica_loop_read(replica, operation, from);
+    } else {
+        replica_loop_take(replica, operation);
     }
 }
 

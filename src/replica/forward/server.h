@@ -2,6 +2,7 @@
 #ifndef TIERKV_REPLICA_FORWARD_SERVER_H
 #define TIERKV_REPLICA_FORWARD_SERVER_H
 
+#include "raft/driver/driver.h"
 #include "replica/forward/transport.h"
 
 struct replica;
@@ -16,8 +17,8 @@ struct forward_server {
 void forward_server_open(struct replica *replica);
 void forward_server_close(struct replica *replica);
 /* A request of that node. `bytes` is the size of the frame. */
-void forward_server_take(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
-                         const unsigned char *frame, size_t bytes);
+void forward_server_take(struct replica *replica, struct driver_witness from, uint64_t run,
+                         uint64_t number, const unsigned char *frame, size_t bytes);
 /* Once in each turn of the loop: sends the responses. */
 void forward_server_turn(struct replica *replica);
 

@@ -61,6 +61,7 @@ bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft
         .server_id = to,
         .append_entries = {.prev_log_index = REQUESTS_INDEX + (batch->kind - FORWARD_REQUESTS),
                            .prev_log_term = batch->run,
+                           .leader_commit = driver->raft.current_term,
                            .entries = entries,
                            .n_entries = (unsigned)batch->n}};
     void *payload = batch->payload;

@@ -5,8 +5,8 @@
  * term is the number of the request, and its payload is in codec.h.
  *
  * Payloads end with zeros up to a multiple of 8 bytes. The message's previous index tells the
- * kind, and its previous term is the run of the process that asks. A batch may get lost or
- * overtake another, but it never comes twice. Raft loop. */
+ * kind, and its previous term is the run of the process that asks. Its commit index is the sender's term,
+ * or 0 from release 0.2. A batch may get lost or overtake another, but it never comes twice. Raft loop. */
 #ifndef TIERKV_REPLICA_FORWARD_TRANSPORT_H
 #define TIERKV_REPLICA_FORWARD_TRANSPORT_H
 

@@ -71,6 +71,42 @@ static void a_leader_that_was_cut_off_serves_no_read(void **state)
     assert_ptr_not_equal(sim_wait_for_leader(sim), leader);
 }
 
+/* Whether the read is served without any message. */
+static bool witness_suffices(struct sim *sim, struct sim_node *leader, raft_id id, raft_term term)
+{
+    sim_run(sim, 100);
+    reading.done = false;
+    assert_int_equal(
+        driver_read_witnessed(&leader->driver, (struct driver_witness){id, term}, read_done, NULL),
+        0);
+    const bool at_once = reading.done;
+    sim_run(sim, 100);
+    assert_true(reading.done && reading.status == 0);
+    return at_once;
+}
+
+static void only_another_voter_of_the_same_term_confirms_its_own_read(void **state)
+{
+    struct sim *sim = sim_open(state, 4, 3);
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    const raft_id voter = leader->id % 3 + 1;
+    const raft_term term = leader->driver.raft.current_term;
+    assert_true(witness_suffices(sim, leader, voter, term));
+    assert_false(witness_suffices(sim, leader, voter, term + 1));
+    assert_false(witness_suffices(sim, leader, voter, 0));
+    assert_false(witness_suffices(sim, leader, leader->id, term));
+    assert_int_equal(driver_server_add(&leader->driver, 4, sim->nodes[3].address, RAFT_STANDBY), 0);
+    assert_false(witness_suffices(sim, leader, 4, term));
+}
+
+static void one_witness_is_no_majority_of_four(void **state)
+{
+    struct sim *sim = sim_open(state, 4, 4);
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    assert_false(
+        witness_suffices(sim, leader, leader->id % 4 + 1, leader->driver.raft.current_term));
+}
+
 static void a_follower_in_a_hurry_applies_an_entry_before_the_next_heartbeat(void **state)
 {
     struct sim *sim = sim_open(state, 3, 3);
@@ -303,6 +339,8 @@ int main(void)
         SIM_TEST(a_read_is_served_once_a_majority_confirmed_it),
         SIM_TEST(a_single_voter_confirms_a_read_by_itself),
         SIM_TEST(a_leader_that_was_cut_off_serves_no_read),
+        SIM_TEST(only_another_voter_of_the_same_term_confirms_its_own_read),
+        SIM_TEST(one_witness_is_no_majority_of_four),
         SIM_TEST(a_follower_in_a_hurry_applies_an_entry_before_the_next_heartbeat),
         SIM_TEST(a_lost_read_round_is_repeated),
         SIM_TEST(the_leader_goes_on_without_a_follower_that_is_too_far_behind),
