@@ -5,12 +5,6 @@
 
 #include <string.h>
 
-struct held {
-    unsigned rights; /* On the cluster */
-    size_t n;
-    const struct grants_role *roles[2 * GRANTS_USER_ROLES_MAX];
-};
-
 static bool proof_holds(const struct grants_user *user, const struct client_identity *identity)
 {
     switch (identity->kind) {
@@ -50,7 +44,7 @@ bool identity_is_founder(const struct grants *grants, const struct client_identi
 }
 
 static void roles_add(const struct grants *grants, const struct grants_user *user,
-                      struct held *held)
+                      struct held_rights *held)
 {
     for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
         const struct grants_role *role = grants_role(grants, user->roles[i]);
@@ -63,9 +57,8 @@ static void roles_add(const struct grants *grants, const struct grants_user *use
     }
 }
 
-/* False: the identity does not hold. */
-static bool held_find(const struct grants *grants, const struct client_identity *identity,
-                      struct held *ret_held)
+bool identity_rights(const struct grants *grants, const struct client_identity *identity,
+                     struct held_rights *ret_held)
 {
     ret_held->n = 0;
     if (!identity_is_checked(grants, identity) || identity_is_founder(grants, identity)) {
@@ -86,7 +79,7 @@ static bool is_before_end(const void *name, size_t n, const void *end, size_t en
 }
 
 /* Among the grants of these rights that end behind the scope's `from`, the one that begins first. */
-static const struct grant *grant_next(const struct held *held, unsigned rights,
+static const struct grant *grant_next(const struct held_rights *held, unsigned rights,
                                       const struct scope *scope)
 {
     const struct grant *first = NULL;
@@ -117,8 +110,8 @@ static bool begins_by(const struct grant *grant, const struct scope *scope)
 
 /* Follows grants that touch each other, from one that has the scope's `from`. Returns the last one that
  * is needed for the scope. */
-static const struct grant *grant_last(const struct held *held, unsigned rights, struct scope scope,
-                                      const struct grant *grant)
+static const struct grant *grant_last(const struct held_rights *held, unsigned rights,
+                                      struct scope scope, const struct grant *grant)
 {
     while (grant->to_len > 0 && is_before_end(grant->to, grant->to_len, scope.to, scope.to_len)) {
         scope.from = grant->to;
@@ -137,7 +130,7 @@ static bool ends_within(const struct grant *grant, const struct scope *scope)
     return grant->to_len > 0 && is_before_end(grant->to, grant->to_len, scope->to, scope->to_len);
 }
 
-static bool covers(const struct held *held, unsigned rights, const struct scope *scope)
+static bool covers(const struct held_rights *held, unsigned rights, const struct scope *scope)
 {
     const struct grant *grant = grant_next(held, rights, scope);
     if (scope->shape == SCOPE_SOME) {
@@ -159,8 +152,8 @@ static bool is_own_node(const struct client_identity *identity, const struct sco
 enum verdict authorize(const struct grants *grants, const struct client_identity *identity,
                        unsigned rights, struct scope scope)
 {
-    struct held held;
-    if (!held_find(grants, identity, &held)) {
+    struct held_rights held;
+    if (!identity_rights(grants, identity, &held)) {
         return VERDICT_UNKNOWN;
     }
     const bool on_names = scope.shape != SCOPE_CLUSTER && scope.shape != SCOPE_NODE;
@@ -175,8 +168,8 @@ enum verdict authorize(const struct grants *grants, const struct client_identity
 bool authorize_part(const struct grants *grants, const struct client_identity *identity,
                     unsigned rights, struct scope *scope)
 {
-    struct held held;
-    if (!held_find(grants, identity, &held) ||
+    struct held_rights held;
+    if (!identity_rights(grants, identity, &held) ||
         !is_before_end(scope->from, scope->from_len, scope->to, scope->to_len)) {
         return false;
     }

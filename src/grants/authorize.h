@@ -83,4 +83,14 @@ bool identity_holds(const struct grants *grants, const struct client_identity *i
  * for everybody. So the first user can be added from another machine. */
 bool identity_is_founder(const struct grants *grants, const struct client_identity *identity);
 
+struct held_rights {
+    unsigned rights; /* On the cluster */
+    size_t n;
+    const struct grants_role *roles[2 * GRANTS_USER_ROLES_MAX];
+};
+
+/* All that the identity may do. False: it does not hold. */
+bool identity_rights(const struct grants *grants, const struct client_identity *identity,
+                     struct held_rights *ret_held);
+
 #endif

@@ -18,7 +18,8 @@
 #define SECRET_BYTES    32
 #define TIME_BYTES      8
 #define MAC_BYTES       32
-#define LOGIN_BYTES_MAX (TIME_BYTES + GRANTS_NAME_BYTES_MAX + MAC_BYTES)
+#define RENEWALS_MS     (12 * 3600 * 1000ull)
+#define LOGIN_BYTES_MAX (TIME_BYTES + GRANTS_NAME_BYTES_MAX + 1 + TIME_BYTES + MAC_BYTES)
 _Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
 
 /* Base64url needs no escapes in a URL or a shell. */
@@ -52,13 +53,23 @@ static bool login_sign(const char *key, const unsigned char *bytes, size_t n,
     return HMAC(EVP_sha256(), key, (int)strlen(key), bytes, n, ret_mac, NULL) != NULL;
 }
 
-bool token_make_login(const struct grants_user *user, uint64_t until_ms,
-                      char ret_login[static TOKEN_TEXT_BYTES])
+struct lifetime {
+    uint64_t until_ms;
+    uint64_t last_ms; /* No renewal lasts longer; 0: the login is the first */
+};
+
+static bool login_write(const struct grants_user *user, struct lifetime lifetime,
+                        char ret_login[static TOKEN_TEXT_BYTES])
 {
     unsigned char login[LOGIN_BYTES_MAX];
-    const size_t n = TIME_BYTES + strlen(user->item.name);
-    little_endian_put(login, until_ms, TIME_BYTES);
+    size_t n = TIME_BYTES + strlen(user->item.name);
+    little_endian_put(login, lifetime.until_ms, TIME_BYTES);
     memcpy(login + TIME_BYTES, user->item.name, n - TIME_BYTES);
+    if (lifetime.last_ms != 0) {
+        login[n++] = '\0';
+        little_endian_put(login + n, lifetime.last_ms, TIME_BYTES);
+        n += TIME_BYTES;
+    }
     if (!login_sign(user->password, login, n, login + n)) {
         return false;
     }
@@ -66,12 +77,18 @@ bool token_make_login(const struct grants_user *user, uint64_t until_ms,
     return true;
 }
 
+bool token_make_login(const struct grants_user *user, uint64_t until_ms,
+                      char ret_login[static TOKEN_TEXT_BYTES])
+{
+    return login_write(user, (struct lifetime){.until_ms = until_ms}, ret_login);
+}
+
 /* Does the same work whether the user exists or not. */
 static const struct grants_user *login_read(const struct grants *grants, const char *text,
-                                            size_t length, uint64_t *ret_until_ms)
+                                            size_t length, struct lifetime *ret_lifetime)
 {
     unsigned char login[LOGIN_BYTES_MAX], mac[MAC_BYTES];
-    char name[GRANTS_NAME_BYTES_MAX + 1] = "";
+    char name[LOGIN_BYTES_MAX] = "";
     size_t n;
     if (!base64_decode_strict(text, length, login, sizeof(login), &n) ||
         n <= TIME_BYTES + MAC_BYTES) {
@@ -83,7 +100,8 @@ static const struct grants_user *login_read(const struct grants *grants, const c
     const char *key = user != NULL ? user->password : "";
     const bool is_signed =
         login_sign(key, login, n, mac) && CRYPTO_memcmp(mac, login + n, MAC_BYTES) == 0;
-    *ret_until_ms = little_endian_get(login, TIME_BYTES);
+    ret_lifetime->until_ms = little_endian_get(login, TIME_BYTES);
+    ret_lifetime->last_ms = little_endian_get((unsigned char *)name + strlen(name) + 1, TIME_BYTES);
     return is_signed && key[0] != '\0' ? user : NULL;
 }
 
@@ -100,18 +118,36 @@ bool token_is_login(const char *text, size_t n)
     return n > PREFIX_BYTES && memcmp(text, LOGIN_PREFIX, PREFIX_BYTES) == 0;
 }
 
+uint64_t token_renew_login(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
+                           uint64_t ttl_ms, char ret_login[static TOKEN_TEXT_BYTES])
+{
+    struct lifetime lifetime = {0};
+    const struct grants_user *user =
+        token_is_login(text, n)
+            ? login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &lifetime)
+            : NULL;
+    if (user == NULL || now_ms >= lifetime.until_ms) {
+        return 0;
+    }
+    if (lifetime.last_ms == 0) {
+        lifetime.last_ms = lifetime.until_ms + (ttl_ms < RENEWALS_MS ? RENEWALS_MS - ttl_ms : 0);
+    }
+    lifetime.until_ms = now_ms + ttl_ms < lifetime.last_ms ? now_ms + ttl_ms : lifetime.last_ms;
+    return login_write(user, lifetime, ret_login) ? lifetime.until_ms : 0;
+}
+
 uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
                         struct client_identity *identity)
 {
     *identity = (struct client_identity){.kind = IDENTITY_WRONG, .trusted = identity->trusted};
     if (token_is_login(text, n)) {
-        uint64_t until_ms = 0;
+        struct lifetime lifetime = {0};
         const struct grants_user *user =
-            login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &until_ms);
-        if (user != NULL && now_ms < until_ms) {
+            login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &lifetime);
+        if (user != NULL && now_ms < lifetime.until_ms) {
             identity_set(identity, IDENTITY_PASSWORD, user, user->password_id);
         }
-        return until_ms;
+        return lifetime.until_ms;
     }
     unsigned char digest[GRANTS_DIGEST_BYTES];
     token_digest(text, n, digest);

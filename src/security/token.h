@@ -2,7 +2,8 @@
  *
  * - A token is a secret of which the grants hold the digest. It lasts until it is removed.
  * - A login is "tkl." and, in base64url: when it ends, the user's name, and an HMAC of both. The key is the
- *   hash of the user's password. So all nodes accept it, and a new password ends it. */
+ *   hash of the user's password. So all nodes accept it, and a new password ends it. In a renewed login,
+ *   a NUL and the end of all renewals follow the name. */
 #ifndef TIERKV_SECURITY_TOKEN_H
 #define TIERKV_SECURITY_TOKEN_H
 
@@ -18,6 +19,10 @@ void token_digest(const char *secret, size_t n,
 /* The user must have a password. `until_ms` is Unix time. False: out of memory. */
 bool token_make_login(const struct grants_user *user, uint64_t until_ms,
                       char ret_login[static TOKEN_TEXT_BYTES]);
+/* A login of `ttl_ms` for a valid one, up to 12 hours after the password was given. Returns when it ends; 0: the
+ * text is no valid login, or memory is short. */
+uint64_t token_renew_login(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
+                           uint64_t ttl_ms, char ret_login[static TOKEN_TEXT_BYTES]);
 
 /* Whether it has the form of a login. */
 bool token_is_login(const char *text, size_t n);

@@ -2,8 +2,25 @@
 #include "api/access/access.h"
 #include "api/access/form.h"
 #include "api/access/submit.h"
+#include "base/clock.h"
 #include "front/credentials.h"
 #include "front/passwords.h"
+#include "security/grant_json.h"
+#include "security/token.h"
+
+/* NULL: the credentials do not hold. */
+static void login_answer(h2o_req_t *req, struct loop *loop, const char *login, uint64_t ttl_ms)
+{
+    if (login == NULL) {
+        password_refuse(
+            req, loop,
+            &(struct password_answer){.result = LOGIN_WRONG, .identity.kind = IDENTITY_WRONG});
+    } else {
+        respond_object(req, loop,
+                       json_pack("{ss sI}", "token", login, "ttl_ms", (json_int_t)ttl_ms),
+                       JSON_COMPACT);
+    }
+}
 
 static void login_checked(struct request *request, const struct password_answer *answer)
 {
@@ -12,46 +29,56 @@ static void login_checked(struct request *request, const struct password_answer 
     char login[PASSWORD_LOGIN_BYTES];
     if (answer->result != LOGIN_DONE) {
         password_refuse(req, loop, answer);
-    } else if (!password_login(loop, &answer->identity,
-                               login)) { /* The password has changed meanwhile */
-        password_refuse(
-            req, loop,
-            &(struct password_answer){.result = LOGIN_WRONG, .identity.kind = IDENTITY_WRONG});
-    } else {
-        respond_object(req, loop,
-                       json_pack("{ss sI}", "token", login, "ttl_ms",
-                                 (json_int_t)loop->server->options.login_ttl_ms),
-                       JSON_COMPACT);
+    } else { /* The password may have changed meanwhile */
+        login_answer(req, loop, password_login(loop, &answer->identity, login) ? login : NULL,
+                     loop->server->options.login_ttl_ms);
     }
 }
 
-static bool login_read(h2o_req_t *req, struct loop *loop, h2o_iovec_t *ret_name,
-                       h2o_iovec_t *ret_password)
+static void login_renew(h2o_req_t *req, struct loop *loop, h2o_iovec_t present)
 {
-    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
-    const json_t *body = form_body(req, loop, "user, password");
-    if (body == NULL) {
-        return false;
-    }
-    *ret_name = form_text(json_object_get(body, "user"));
-    *ret_password = form_text(json_object_get(body, "password"));
-    return (ret_name->base != NULL && ret_password->base != NULL) ||
-           (json_object_size(body) == 0 && at != -1 &&
-            credentials_basic_read(&req->pool, req->headers.entries[at].value, ret_name,
-                                   ret_password)) ||
-           form_refuse(req, loop, "send {\"user\":\"…\",\"password\":\"…\"}, or use curl -u");
+    char login[TOKEN_TEXT_BYTES];
+    const uint64_t now_ms = clock_wall_ms();
+    const uint64_t until_ms = token_renew_login(loop_grants(loop), present.base, present.len,
+                                                now_ms, loop->server->options.login_ttl_ms, login);
+    login_answer(req, loop, until_ms != 0 ? login : NULL, until_ms - now_ms);
 }
 
 void login_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    h2o_iovec_t name, password;
-    struct request *request =
-        form_is_taken(req, loop, "POST") && login_read(req, loop, &name, &password)
-            ? request_new(req, loop)
-            : NULL;
-    if (request != NULL) {
-        password_begin_check(request, name, password, login_checked);
+    const json_t *body =
+        form_is_taken(req, loop, "POST") ? form_body(req, loop, "user, password") : NULL;
+    if (body == NULL) {
+        return;
     }
+    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
+    const h2o_iovec_t header =
+        at != -1 && json_object_size(body) == 0 ? req->headers.entries[at].value : (h2o_iovec_t){0};
+    const h2o_iovec_t token = credentials_bearer_read(header);
+    h2o_iovec_t name = form_text(json_object_get(body, "user"));
+    h2o_iovec_t password = form_text(json_object_get(body, "password"));
+    if (token_is_login(token.base, token.len)) {
+        login_renew(req, loop, token);
+    } else if ((name.base != NULL && password.base != NULL) ||
+               credentials_basic_read(&req->pool, header, &name, &password)) {
+        struct request *request = request_new(req, loop);
+        if (request != NULL) {
+            password_begin_check(request, name, password, login_checked);
+        }
+    } else {
+        form_refuse(req, loop, "send {\"user\":\"…\",\"password\":\"…\"}, or use curl -u");
+    }
+}
+
+static json_t *held_grants_json(const struct held_rights *held)
+{
+    json_t *all = json_array();
+    for (size_t i = 0; i < held->n; i++) {
+        json_t *list = grant_json_list(held->roles[i]->grants, held->roles[i]->n_grants);
+        json_array_extend(all, list);
+        json_decref(list);
+    }
+    return all;
 }
 
 void whoami_endpoint(h2o_req_t *req, struct loop *loop)
@@ -74,12 +101,17 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
     for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
         json_array_append_new(roles, json_string(user->roles[i]));
     }
+    struct held_rights held;
+    (void)identity_rights(grants, identity, &held); /* The route has checked the identity */
     const bool has_name = grants_name_valid(identity->name, strlen(identity->name));
-    respond_object(req, loop,
-                   json_pack("{ss ss so sb}", "user", has_name ? identity->name : GRANTS_ANONYMOUS,
-                             "by", kinds[identity->kind], "roles", roles, "checked",
-                             identity_is_checked(grants, identity)),
-                   JSON_COMPACT);
+    respond_object(
+        req, loop,
+        json_pack("{ss ss so sb so so ss*}", "user", has_name ? identity->name : GRANTS_ANONYMOUS,
+                  "by", kinds[identity->kind], "roles", roles, "checked",
+                  identity_is_checked(grants, identity), "allow",
+                  grant_json_rights(held.rights & RIGHTS_ON_CLUSTER), "grants",
+                  held_grants_json(&held), "datacenter", loop->server->options.datacenter),
+        JSON_COMPACT);
 }
 
 /* A stolen token must not turn into a password. */

@@ -51,6 +51,25 @@ static void a_login_ends_with_its_time_or_its_password(void **state)
     assert_int_equal(kind_of(login, 0), IDENTITY_WRONG);
 }
 
+static void renewals_end_twelve_hours_after_the_password(void **state)
+{
+    const uint64_t hour_ms = 3600000;
+    char login[TOKEN_TEXT_BYTES];
+    CHANGE(GRANTS_USER_ADD, "ann", .password = "first");
+    assert_true(token_make_login(grants_user(present, "ann"), 2 * hour_ms, login));
+    for (uint64_t hour = 1; hour < 12; hour++) {
+        assert_int_equal(
+            token_renew_login(present, login, strlen(login), hour * hour_ms, 2 * hour_ms, login),
+            (hour < 10 ? hour + 2 : 12) * hour_ms);
+        assert_int_equal(kind_of(login, hour * hour_ms), IDENTITY_PASSWORD);
+    }
+    no_character_can_be_changed(login);
+    assert_int_equal(token_renew_login(present, login, strlen(login), 12 * hour_ms, hour_ms, login),
+                     0);
+    CHANGE(GRANTS_USER_UPDATE, "ann", .password = "second");
+    assert_int_equal(token_renew_login(present, login, strlen(login), 0, hour_ms, login), 0);
+}
+
 /* Anybody could sign it. */
 static void there_is_no_login_without_a_password(void **state)
 {
@@ -65,6 +84,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_token_is_known_by_its_digest),
         STORY(a_login_ends_with_its_time_or_its_password),
+        STORY(renewals_end_twelve_hours_after_the_password),
         STORY(there_is_no_login_without_a_password),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
