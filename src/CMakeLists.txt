@@ -44,7 +44,26 @@ tierkv_module(server tierkv_http tierkv_grpc)
 set_source_files_properties(
   http/h2o/answer_fields.c server/patrol.c http/h2o/guard.c http/h2o/guard_body.c http/h2o/guard_expect.c PROPERTIES
   INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/http/h2o/internal)
-tierkv_module(api tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
+
+tierkv_module(console Threads::Threads PkgConfig::TIERKV_ZLIB)
+find_path(TIERKV_CODEMIRROR lib/codemirror.js PATHS /usr/share/javascript/codemirror REQUIRED)
+find_file(TIERKV_JSDIFF diff/lib/index.mjs PATHS /usr/share/nodejs REQUIRED)
+set(page ${CMAKE_CURRENT_SOURCE_DIR}/console/page)
+set(embed ${PROJECT_SOURCE_DIR}/cmake/embed_console.cmake)
+set(libraries lib/diff.js=${TIERKV_JSDIFF})
+foreach(file lib/codemirror.js lib/codemirror.css mode/javascript/javascript.js mode/properties/properties.js mode/yaml/yaml.js)
+  cmake_path(GET file FILENAME name)
+  list(APPEND libraries lib/${name}=${TIERKV_CODEMIRROR}/${file})
+endforeach()
+file(GLOB_RECURSE own CONFIGURE_DEPENDS RELATIVE ${page} ${page}/*.js ${page}/*.css ${page}/*.svg ${page}/*.html)
+list(TRANSFORM own PREPEND ${page}/ OUTPUT_VARIABLE own_files)
+list(TRANSFORM libraries REPLACE "^lib/[a-z.]*=" "" OUTPUT_VARIABLE library_files)
+add_custom_command(OUTPUT console_files.c DEPENDS ${own_files} ${library_files} ${embed} VERBATIM
+                   COMMAND ${CMAKE_COMMAND} -DPAGE=${page} "-DOWN=${own}" "-DLIBRARIES=${libraries}"
+                           -DOUTPUT=console_files.c -P ${embed})
+target_sources(tierkv_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_files.c)
+
+tierkv_module(api tierkv_console tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
 # Reading libh2o's headers is a fifth of the work for these files. Builds without a sanitizer show a missing include.
 if(TIERKV_SANITIZE)
   foreach(module front http server api)

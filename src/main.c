@@ -448,6 +448,7 @@ static int http_open(struct node *node)
         .request_timeout_ms = (uint32_t)config->request_timeout,
         .idle_timeout_ms = (uint32_t)config->idle_timeout,
         .buffers_bytes_max = node->memory.buffers.bytes,
+        .console = config->console,
         .forward = config->forward,
         .name = replica_name(node->replica),
         .datacenter = config->datacenter,

@@ -12,6 +12,7 @@
 #include "api/native/txn.h"
 #include "api/native/watch.h"
 #include "api/ops/backup.h"
+#include "api/ops/console.h"
 #include "api/ops/members.h"
 #include "api/ops/status.h"
 #include "api/ops/tiers.h"
@@ -22,17 +23,12 @@
 
 #include <string.h>
 
-static void unknown(h2o_req_t *req, struct loop *loop)
-{
-    respond_error(req, loop, 404, "no_such_path", "there is nothing at this path", OUTCOME_NONE);
-}
-
 static void member_below(h2o_req_t *req, struct loop *loop, const char *rest, size_t length)
 {
     if (length > 0) {
         member_endpoint(req, loop, rest, length);
     } else {
-        unknown(req, loop);
+        respond_no_such_path(req, loop);
     }
 }
 
@@ -77,6 +73,10 @@ static const struct route rows[] = {
     {ROUTE_BELOW("/users/"),                          .rights = RIGHT_ADMIN,   .rest_handler = users_endpoint},
     {ROUTE_AT("/roles"),                              .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
     {ROUTE_BELOW("/roles/"),                          .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
+
+    {ROUTE_AT("/"),                .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
+    {ROUTE_AT("/ui"),              .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
+    {ROUTE_BELOW("/ui/"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .rest_handler = console_endpoint, .passes_on = true},
 };
 /* clang-format on */
 
@@ -142,8 +142,10 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
     }
 }
 
-const struct route_table native_routes = {
-    .rows = rows, .n = sizeof(rows) / sizeof(rows[0]), .dispatch = dispatch, .unknown = unknown};
+const struct route_table native_routes = {.rows = rows,
+                                          .n = sizeof(rows) / sizeof(rows[0]),
+                                          .dispatch = dispatch,
+                                          .unknown = respond_no_such_path};
 
 /* ---- All APIs ---- */
 

@@ -77,6 +77,8 @@
     X(list, http_allowed_origins, "", 0, 4096, NETWORK, MORE,                                      \
       "Origins whose web pages may use this node, such as https://ui.example; * allows all.",      \
       "Set it if a web page from another server calls the API.")                                   \
+    X(flag, console, "true", 0, 0, NETWORK, MORE, "Serves the web console at /ui/.",               \
+      "Turn it off if nobody is to use the cluster through a browser.")                            \
     X(list, http_allowed_hosts, "", 0, 4096, NETWORK, MORE,                                        \
       "More host names by which browsers may reach this node without TLS; * allows all.",          \
       "Set it if a browser gets 421. IP addresses, localhost and the node's own names work.")      \

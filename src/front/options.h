@@ -44,6 +44,7 @@ struct http_server_options {
      * are closed. */
     uint64_t buffers_bytes_max;
     bool forward;                    /* Ask the leader for clients instead of redirecting them */
+    bool console;                    /* Serve /ui/ */
     const char *name;                /* Of this node, for answers */
     const char *datacenter;          /* For Consul's clients; borrowed */
     const char *allowed_origins;     /* Of web pages, separated by commas. "*": any; NULL: none */

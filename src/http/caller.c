@@ -1,6 +1,7 @@
 /* See caller.h. */
 #include "http/caller.h"
 
+#include "front/credentials.h"
 #include "front/passwords.h"
 #include "http/respond.h"
 #include "security/tls/tls.h"
@@ -25,12 +26,23 @@ static const char *unknown_text(const struct grants *grants, const struct client
                              "--role root";
 }
 
+/* Basic makes a browser open its password dialog, while the page's script waits. */
+static const char *challenge_of(const h2o_req_t *req)
+{
+    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
+    const h2o_iovec_t value = at != -1 ? req->headers.entries[at].value : (h2o_iovec_t){0};
+    return credentials_bearer_read(value).len < value.len ||
+                   h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-client"), -1) != -1
+               ? "Bearer realm=\"tierkv\""
+               : "Basic realm=\"tierkv\", charset=\"UTF-8\"";
+}
+
 void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights)
 {
     const struct client_identity *identity = &caller_of(req)->identity;
     if (verdict == VERDICT_UNKNOWN) {
-        h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_WWW_AUTHENTICATE, NULL,
-                       H2O_STRLIT("Basic realm=\"tierkv\", charset=\"UTF-8\""));
+        const char *challenge = challenge_of(req);
+        respond_header(req, &H2O_TOKEN_WWW_AUTHENTICATE->buf, challenge, strlen(challenge));
         respond_error(req, loop, 401, "unauthenticated", unknown_text(loop_grants(loop), identity),
                       OUTCOME_NOT_APPLIED);
         return;

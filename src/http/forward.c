@@ -1,6 +1,7 @@
 /* See forward.h. Runs on the loop's thread. */
 #include "http/forward.h"
 
+#include "http/origin.h"
 #include "http/parameters.h"
 
 #include <stdio.h>
@@ -9,9 +10,10 @@ bool forward_wanted(const h2o_req_t *req, const struct loop *loop)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-forward"), -1);
 
-    /* Most clients drop their credentials when they follow a redirect. */
+    /* Most clients drop their credentials when they follow a redirect, and a browser drops its origin. */
     bool wanted = loop->server->options.forward ||
-                  h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) != -1;
+                  h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) != -1 ||
+                  origin_was_allowed(req);
     char text[8];
 
     if (i != -1) {

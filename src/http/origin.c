@@ -111,6 +111,11 @@ __attribute__((noinline)) static bool page_admit(h2o_req_t *req, struct loop *lo
     return false;
 }
 
+bool origin_was_allowed(const h2o_req_t *req)
+{
+    return h2o_find_header(&req->res.headers, H2O_TOKEN_ACCESS_CONTROL_ALLOW_ORIGIN, -1) != -1;
+}
+
 #if defined(H2O_TOKEN_ORIGIN) || defined(H2O_TOKEN_SEC_FETCH_SITE)
 #error "origin_admit() must look for the tokens of this libh2o"
 #endif

@@ -13,5 +13,7 @@
 /* Runs before a request is routed. Returns false if the request is already answered, because it was
  * refused or was a browser's preflight question. */
 bool origin_admit(h2o_req_t *req, struct loop *loop);
+/* Whether origin_admit() has found the page in http-allowed-origins. */
+bool origin_was_allowed(const h2o_req_t *req);
 
 #endif

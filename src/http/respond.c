@@ -6,6 +6,7 @@
 #include "front/tls_socket.h"
 #include "http/api.h"
 #include "http/h2o/answer_fields.h"
+#include "http/preferences.h"
 #include "json/text.h"
 
 #include <stdio.h>
@@ -213,6 +214,27 @@ void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t fl
     free(text);
 }
 
+/* A browser's EventSource connects again when its stream ends, but never after a status other than 200. */
+static bool is_event_source(const h2o_req_t *req)
+{
+    /* Without TLS a browser sends the Sec-Fetch headers only to its own machine. */
+    return is_read(req) && preferences_choose(req, "text/event-stream") &&
+           (h2o_find_header_by_str(&req->headers, H2O_STRLIT("sec-fetch-mode"), -1) != -1 ||
+            h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT_LANGUAGE, -1) != -1);
+}
+
+static void send_error_event(h2o_req_t *req, const char *line, size_t n)
+{
+    const h2o_iovec_t event =
+        h2o_concat(&req->pool, h2o_iovec_init(H2O_STRLIT("event: error\ndata: ")),
+                   h2o_iovec_init(line, n), h2o_iovec_init(H2O_STRLIT("\n")));
+
+    req->res.status = 200;
+    req->res.reason = respond_reason(200);
+    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("text/event-stream"));
+    respond_body(req, event.base, event.len, is_head(req));
+}
+
 static void send_error(h2o_req_t *req, const char *code, const char *message, enum outcome outcome)
 {
     static const char *const outcomes[] = {[OUTCOME_NONE] = "",
@@ -229,7 +251,11 @@ static void send_error(h2o_req_t *req, const char *code, const char *message, en
         '\0';
     n = snprintf(text, sizeof(text), "{\"error\":{\"code\":\"%s\",\"message\":\"%s\"%s}}\n", code,
                  quoted, outcomes[outcome]);
-    send_json(req, text, (size_t)n);
+    if ((req->res.status == 429 || req->res.status == 503) && is_event_source(req)) {
+        send_error_event(req, text, (size_t)n);
+    } else {
+        send_json(req, text, (size_t)n);
+    }
 }
 
 void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
@@ -258,6 +284,11 @@ void respond_no_room(h2o_req_t *req, struct loop *loop)
 {
     respond_unavailable(req, loop, "busy", "other requests hold all the memory (buffers_bytes_max)",
                         OUTCOME_NOT_APPLIED);
+}
+
+void respond_no_such_path(h2o_req_t *req, struct loop *loop)
+{
+    respond_error(req, loop, 404, "no_such_path", "there is nothing at this path", OUTCOME_NONE);
 }
 
 void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow)

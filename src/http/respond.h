@@ -39,6 +39,7 @@ void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, co
                          enum outcome outcome);
 /* The request has waited for memory in vain. */
 void respond_no_room(h2o_req_t *req, struct loop *loop);
+void respond_no_such_path(h2o_req_t *req, struct loop *loop);
 void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);
 /* Sends a 307 to the same path and query on the leader, or a 503 if no leader is known. */
 void respond_redirect(h2o_req_t *req, struct loop *loop);
