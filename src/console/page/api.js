@@ -1,0 +1,85 @@
+// Requests to the node that served the page. Paths have no leading slash, because a proxy may add one of its own.
+import {encode} from './bytes.js';
+import {session, setSession} from './session.js';
+
+/** @typedef {Record<string, string | number | boolean | undefined>} Query `true` is a bare name, `false` nothing */
+/** @typedef {{query?: Query, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} Options */
+
+const READ_MS_MAX = 12000;
+// A membership change may take 30 s.
+const WRITE_MS_MAX = 35000;
+
+export class ApiError extends Error {
+  /** @param {number} status 0 if the node did not respond @param {any} body */
+  constructor(status, body) {
+    super(body?.error?.message ?? (status ? `the response has status ${status}` : 'the node does not respond'));
+    this.status = status;
+    this.body = body;
+    /** @type {string} */
+    this.code = body?.error?.code ?? 'unreachable';
+  }
+}
+
+/** @param {unknown} error @param {number[]} statuses @returns {error is ApiError} */
+export const hasStatus = (error, ...statuses) => error instanceof ApiError && statuses.includes(error.status);
+
+/** @param {string} path @param {Query} query */
+export function url(path, query = {}) {
+  const parameters = Object.entries(query).filter(([, value]) => value !== undefined && value !== false)
+    .map(([name, value]) => value === true ? name : `${name}=${encode(String(value))}`).join('&');
+  return new URL(`../${path}${parameters && '?'}${parameters}`, location.href).href;
+}
+
+/**
+ * Returns a successful response with its body unread, or throws an ApiError.
+ * @param {string} method @param {string} path @param {Options} options
+ */
+export async function open(method, path, {query, body, headers, signal}) {
+  const token = sessionStorage.getItem('token');
+  const response = await fetch(url(path, query), {
+    method,
+    signal,
+    // Through the cache, equal requests of several tabs would wait for each other.
+    cache: 'no-store',
+    body: JSON.stringify(body),
+    headers: {
+      'tierkv-forward': 'true',
+      'tierkv-client': 'console',
+      ...token && {authorization: `Bearer ${token}`},
+      ...headers,
+    },
+  }).catch(() => Promise.reject(new ApiError(0, null)));
+  if (response.headers.has('tierkv-term')) setSession('leaderless', !response.headers.has('tierkv-leader'));
+  if (response.ok) return response;
+  // An anonymous user with some rights gets 401 for the others, and may go on.
+  const anonymous = !token && session.identity?.by === 'none' && session.identity.checked;
+  if (response.status === 401 && !anonymous && token === sessionStorage.getItem('token')) setSession('refused', true);
+  throw new ApiError(response.status, await response.json().catch(() => null));
+}
+
+/**
+ * Sends JSON and returns JSON, or throws an ApiError.
+ * @param {string} method @param {string} path @param {Options} options @returns {Promise<any>}
+ */
+export async function request(method, path, options = {}) {
+  const timeout = AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : WRITE_MS_MAX);
+  const signal = options.signal ? AbortSignal.any([timeout, options.signal]) : timeout;
+  const response = await open(method, path, {...options, signal});
+  return response.json().catch(() => Promise.reject(new ApiError(0, null)));
+}
+
+/** @param {string} path @param {Query} [query] @param {AbortSignal} [signal] */
+export const get = (path, query, signal) => request('GET', path, {query, signal});
+
+/**
+ * A `get` for paths with read levels. Without a leader, it reads the node's own state.
+ * @param {string} path @param {Query} [query] @param {AbortSignal} [signal]
+ */
+export async function read(path, query, signal) {
+  try {
+    if (!session.leaderless) return await get(path, query, signal);
+  } catch (error) {
+    if (!session.leaderless) throw error;
+  }
+  return get(path, {...query, level: 'stale'}, signal);
+}

@@ -1,0 +1,60 @@
+// Modal dialogs.
+import {h, update} from './dom.js';
+import {failure} from './widgets.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+
+/**
+ * Opens a dialog that is removed when it closes.
+ * @param {string} classes @param {string} label @param {Child[]} content
+ */
+export function modal(classes, label, ...content) {
+  // A menu closes behind the dialog, so its entry cannot take the focus back.
+  document.activeElement?.closest('.menu')?.querySelector('summary')?.focus();
+  const element = h(`dialog.${classes}`, {'aria-label': label}, content);
+  element.addEventListener('close', () => element.remove());
+  document.body.append(element);
+  element.showModal();
+  return element;
+}
+
+/**
+ * Makes a form that runs one `submit` at a time, and shows what it throws.
+ * @param {Child} body @param {Child} buttons @param {(fields: FormData) => unknown} submit
+ */
+export function form(body, buttons, submit) {
+  const problem = h('p', {role: 'alert'});
+  const element = h('form.form', null, body, problem, h('div.buttons', null, buttons));
+  element.addEventListener('submit', async event => {
+    event.preventDefault();
+    if (element.ariaBusy) return;
+    element.ariaBusy = 'true';
+    update(problem);
+    try {
+      await submit(new FormData(element));
+    } catch (error) {
+      update(problem, failure(error));
+    }
+    element.ariaBusy = null;
+  });
+  return element;
+}
+
+/**
+ * Asks a question, or only informs if there is no `action`. The dialog stays open while `submit` throws.
+ * @param {string} title @param {Child} body
+ * @param {{action?: string, submit?: (fields: FormData) => unknown, wide?: boolean}} options
+ * @returns {Promise<boolean>} whether the action was done
+ */
+export function dialog(title, body, {action, submit, wide} = {}) {
+  const buttons = [
+    h('button', {click: () => element.close()}, action ? 'Cancel' : 'Close'),
+    action && h('button.primary', {type: 'submit'}, action),
+  ];
+  /** @type {HTMLDialogElement} */
+  const element = modal(wide ? 'wide' : '', title, form([h('h2', null, title), body], buttons, async fields => {
+    await submit?.(fields);
+    element.close('done');
+  }));
+  return new Promise(resolve => element.addEventListener('close', () => resolve(element.returnValue === 'done')));
+}

@@ -1,0 +1,94 @@
+// The bar above every screen, and the banners below it.
+import {get, hasStatus} from './api.js';
+import {h, keep, update} from './dom.js';
+import {plural} from './format.js';
+import {isExposed, signOut} from './login.js';
+import {Source} from './panel.js';
+import {link, may, onSession, route, session, setSession} from './session.js';
+import {attempt, icon, mark, menu, success, visible, warning} from './widgets.js';
+
+/** @typedef {{id: string, leader: boolean, tooFarBehind: boolean, lastContactMs?: number | null}} Member */
+
+const PULSE_MS = 5000;
+const SILENCE_MS_MAX = 3000;
+
+export const openSearch = attempt(async () => (await import('./search.js')).search());
+
+/** Only the leader knows who responds. @param {AbortSignal} signal @returns {Promise<Member[]>} */
+async function loadMembers(signal) {
+  /** @type {{members: Member[]}} */
+  const {members} = await get('members', {}, signal);
+  const leader = members.find(member => member.leader);
+  if (!leader) return [];
+  return 'lastContactMs' in leader ? members : (await get('members', {node: leader.id}, signal)).members;
+}
+
+/** Learns who we are, and how the cluster is. @param {AbortSignal} signal */
+async function loadPulse(signal) {
+  try {
+    /** @type {import('./session.js').Identity} */
+    const identity = await get('whoami', {}, signal);
+    setSession('unreachable', false);
+    if (identity.checked && identity.by === 'none' && !identity.roles.length) setSession('refused', true);
+    else setSession('identity', identity);
+  } catch (error) {
+    if (!signal.aborted) setSession('unreachable', !hasStatus(error, 401));
+    throw error;
+  }
+  return may('monitor') ? loadMembers(signal) : [];
+}
+
+/** @param {Member[]} members */
+function health(members) {
+  if (session.unreachable) return warning('No connection');
+  if (session.leaderless) return warning('No leader');
+  const up = members.filter(({leader, lastContactMs}) => leader || (lastContactMs ?? Infinity) < SILENCE_MS_MAX).length;
+  return up > 0 && (up < members.length ? warning : success)(`${up} of ${plural(members.length, 'node')} up`);
+}
+
+function banners() {
+  const {identity, leaderless, paused, refused, unreachable} = session;
+  return [
+    unreachable && 'This node does not respond. The console keeps trying, and keeps your drafts.',
+    leaderless && !unreachable
+      && 'This node knows no leader. You see its own data, which may be out of date. Publishing is disabled.',
+    identity?.checked === false && !refused
+      && 'Rights are not checked: everybody who can reach this node may read and change everything.',
+    isExposed() && 'This connection has no TLS: others on the network can read passwords, tokens and values.',
+    paused && 'Refreshes are paused.',
+  ].map(text => text && h('p.banner', null, warning(text)));
+}
+
+/** @param {import('./session.js').Identity} identity */
+function account({user, by, roles, checked}) {
+  if (by === 'none') return checked && h('button', {click: () => setSession('refused', true)}, 'Sign in');
+  return menu(`Account of ${user}`, [h('span.user', null, visible(user)), icon('open')],
+    h('p.muted', null, roles.length ? ['Roles: ', visible(roles.join(', '))] : 'No roles'),
+    h('button', {click: signOut}, sessionStorage.getItem('token') ? 'Sign out' : 'Discard all drafts'));
+}
+
+/** @param {Record<string, {title: string}>} pages @param {AbortSignal} signal */
+export function header(pages, signal) {
+  const element = keep(h('header'));
+  const pulse = new Source(signal, loadPulse, PULSE_MS);
+  function draw() {
+    const {identity, paused, refused} = session;
+    const state = health(pulse.error ? [] : pulse.data ?? []);
+    const pauseLabel = paused ? 'Resume refreshes' : 'Pause refreshes';
+    update(element, identity && !refused && h('div.bar', null,
+      h('a.brand', {href: '#/'}, mark(), 'TierKV'),
+      identity.datacenter && h('span.datacenter', null, identity.datacenter),
+      h('nav', {'aria-label': 'Screens'}, Object.entries(pages).map(([page, {title}]) =>
+        h('a', {href: link(page), 'aria-current': page === route().page && 'page'}, title))),
+      h('button.find', {click: openSearch, 'aria-keyshortcuts': '/'},
+        icon('search'), h('span', null, 'Find a key or value'), h('kbd', {'aria-hidden': true}, '/')),
+      state && h('a.state', {href: link('cluster')}, state),
+      h('button.plain', {'aria-label': pauseLabel, title: pauseLabel, click: () => setSession('paused', !paused)},
+        icon(paused ? 'play' : 'pause')),
+      account(identity)), banners());
+  }
+  pulse.subscribe(draw);
+  onSession(['identity', 'leaderless', 'paused', 'refused'], signal, draw);
+  addEventListener('hashchange', draw, {signal});
+  return element;
+}

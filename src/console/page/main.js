@@ -1,0 +1,67 @@
+// Starts the console, and shows the screen that the address names.
+//
+// A screen is a module whose default export takes an AbortSignal and returns a `main` element. The signal fires when
+// the user leaves. A screen follows changes of the address below its own name by itself.
+import {h} from './dom.js';
+import {header, openSearch} from './header.js';
+import {loginPage, renewLogin} from './login.js';
+import {link, may, onSession, route, session} from './session.js';
+import {toast, warning} from './widgets.js';
+
+/** @typedef {(signal: AbortSignal) => HTMLElement | Promise<HTMLElement>} Screen */
+
+/** @type {Record<string, {title: string, load: () => Promise<{default: Screen}>}>} */
+const PAGES = {
+  overview: {title: 'Overview', load: () => import('./overview.js')},
+  keys: {title: 'Keys', load: () => import('./keys/page.js')},
+  changes: {title: 'Changes', load: () => import('./changes.js')},
+  cluster: {title: 'Cluster', load: () => import('./cluster.js')},
+  access: {title: 'Access', load: () => import('./access.js')},
+};
+
+const forever = new AbortController().signal;
+let visit = new AbortController();
+let shown = '';
+
+/** @param {string} page @param {AbortSignal} signal */
+async function build(page, signal) {
+  try {
+    return await (await PAGES[page].load()).default(signal);
+  } catch (error) {
+    reportError(error);
+    return h('main.blank', null, warning('This screen did not load. The node may be down, or was upgraded.'),
+      h('button', {click: () => location.reload()}, 'Reload'));
+  }
+}
+
+async function show() {
+  const {identity, refused} = session;
+  if (!identity && !refused) return;
+  if (!refused && !Object.hasOwn(PAGES, route().page)) location.replace(link(may('monitor') ? 'overview' : 'keys'));
+  const page = refused ? 'login' : route().page;
+  if (page === shown) return;
+  shown = page;
+  visit.abort();
+  visit = new AbortController();
+  const {signal} = visit;
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  document.title = `${refused ? 'Sign in' : PAGES[page].title} · TierKV`;
+  const main = refused ? loginPage() : await build(page, signal);
+  if (signal.aborted) return;
+  document.querySelector('main')?.replaceWith(main);
+  if (refused) [...main.querySelectorAll('input')].find(input => !input.value)?.focus();
+}
+
+/** @param {KeyboardEvent} event */
+function searchOnSlash(event) {
+  const typing = event.target instanceof Element && event.target.closest('input, textarea, select, dialog, .editor');
+  if (event.key !== '/' || event.ctrlKey || event.metaKey || typing || session.refused) return;
+  event.preventDefault();
+  openSearch();
+}
+
+onSession(['identity', 'refused'], forever, show);
+addEventListener('hashchange', show);
+addEventListener('keydown', searchOnSlash);
+for (const type of ['keydown', 'pointerdown', 'wheel']) addEventListener(type, renewLogin, {passive: true});
+document.body.replaceChildren(header(PAGES, forever), h('main'), toast);

@@ -1,0 +1,46 @@
+// What all screens share: who the user is, what is known of the cluster, and where in the console we are.
+import {decode, encode} from './bytes.js';
+
+/**
+ * @typedef {{user: string, by: string, roles: string[], checked: boolean, datacenter?: string, allow?: string[],
+ *   grants?: ({allow: string[]} & Record<string, any>)[]}} Identity the response of /whoami
+ */
+
+export const session = {
+  /** @type {Identity | undefined} */
+  identity: undefined,
+  /** The node has refused our credentials. */
+  refused: false,
+  leaderless: false,
+  unreachable: false,
+  paused: false,
+};
+
+const changes = new EventTarget();
+
+/** @template {keyof session} Name @param {Name} name @param {session[Name]} value */
+export function setSession(name, value) {
+  if (session[name] === value) return;
+  session[name] = value;
+  changes.dispatchEvent(new Event(name));
+}
+
+/** @param {(keyof session)[]} names @param {AbortSignal} signal @param {() => unknown} listener */
+export function onSession(names, signal, listener) {
+  for (const name of names) changes.addEventListener(name, () => listener(), {signal});
+}
+
+/** Whether the user has a right on the cluster. Only a hint: the server decides. @param {string} right */
+export function may(right) {
+  const {checked, allow = []} = session.identity ?? {checked: true};
+  return !checked || allow.includes('admin') || allow.includes(right);
+}
+
+/** The address of a page, such as link('keys', KEY). @param {string} page */
+export const link = (page, rest = '') => `#/${page}${rest && '/'}${encode(rest)}`;
+
+/** The parts of the present address: #/PAGE/REST?VIEW. */
+export function route() {
+  const [, page = '', rest = '', view = ''] = /^#\/(\w+)\/?([^?]*)\??(.*)/.exec(location.hash) ?? [];
+  return {page, rest: decode(rest), view};
+}
