@@ -64,13 +64,6 @@ add_custom_command(OUTPUT console_files.c DEPENDS ${own_files} ${library_files} 
 target_sources(tierkv_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_files.c)
 
 tierkv_module(api tierkv_console tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
-# Reading libh2o's headers is a fifth of the work for these files. Builds without a sanitizer show a missing include.
-if(TIERKV_SANITIZE)
-  foreach(module front http server api)
-    target_compile_definitions(tierkv_${module} PRIVATE H2O_USE_LIBUV=0)
-    target_precompile_headers(tierkv_${module} PRIVATE <h2o.h> <jansson.h>)
-  endforeach()
-endif()
 tierkv_module(node tierkv_dns tierkv_storage tierkv_backup tierkv_base tierkv_replica tierkv_client PkgConfig::TIERKV_JANSSON)
 
 set(allocator)
