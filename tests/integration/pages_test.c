@@ -1,0 +1,143 @@
+/* What web pages need of a node: the console's files, and answers that browsers can use. The tests share a leader,
+ * and a follower without a console. */
+#include "lib/cluster.h"
+#include "lib/rights.h"
+#include "lib/test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define PAGE "http://page.example"
+
+static struct cluster *cluster;
+static struct http_answer answer; /* The last one */
+
+#define ASK(node, ...) ask(node, (struct http_request){__VA_ARGS__})
+
+static long ask(size_t node, struct http_request request)
+{
+    http_free(&answer);
+    request.address = cluster_address(cluster, node);
+    http_run(&request, &answer);
+    return answer.status;
+}
+
+static void header_expect(const char *name, const char *part)
+{
+    const char *value = http_header(&answer, name);
+    if (value == NULL || strstr(value, part) == NULL) {
+        fail_msg("%s lacks %s:\n%s", name, part, answer.headers);
+    }
+}
+
+static void only_browsers_are_sent_on_to_the_console(void **state)
+{
+    assert_int_equal(ASK(0, .path = "/", .headers = {"Accept: text/html,*/*;q=0.8"}), 307);
+    assert_string_equal(http_header(&answer, "location"), "ui/");
+    assert_int_equal(ASK(0, .path = "/"), 404);
+    assert_int_equal(ASK(1, .path = "/", .headers = {"Accept: text/html"}), 404);
+    assert_int_equal(ASK(1, .path = "/ui/"), 404);
+}
+
+static void the_page_names_files_that_never_change(void **state)
+{
+    for (enum http_version version = HTTP_1_1; version <= HTTP_2; version++) {
+        char path[64];
+        assert_int_equal(ASK(0, .path = "/ui/", .version = version), 200);
+        header_expect("cache-control", "no-cache");
+        header_expect("content-security-policy", "trusted-types 'none'");
+        assert_null(strstr(answer.headers, "sandbox"));
+        const char *script = strstr(answer.body, "/main.js");
+        assert_non_null(script);
+        snprintf(path, sizeof(path), "/ui/%.12s/lib/codemirror.js", script - 12);
+
+        assert_int_equal(ASK(0, .path = path, .version = version), 200);
+        header_expect("cache-control", "immutable");
+        header_expect("content-type", "text/javascript");
+        const size_t plain_bytes = strlen(answer.body);
+        assert_int_equal(plain_bytes, answer.body_len);
+        ASK(0, .path = path, .version = version, .headers = {"Accept-Encoding: br, gzip"});
+        header_expect("content-encoding", "gzip");
+        assert_in_range(answer.body_len, 1, plain_bytes / 2);
+        assert_int_equal(ASK(0, .path = "/ui/000000000000/main.js"), 404);
+    }
+}
+
+static void an_allowed_page_writes_through_a_follower(void **state)
+{
+    const size_t follower = 1 - cluster_wait_leader(cluster);
+    assert_int_equal(ASK(follower, .method = "PUT", .path = "/key/a", .body = "1"), 307);
+    assert_int_equal(
+        ASK(follower, .method = "PUT", .path = "/key/a", .body = "1", .headers = {"Origin: " PAGE}),
+        200);
+}
+
+static void a_page_renews_its_login_and_learns_its_rights(void **state)
+{
+    static struct rights rights;
+    char header[300] = "Authorization: Bearer ";
+    rights_open(&rights, cluster_address(cluster, cluster_wait_leader(cluster)));
+    rights_user(&rights, "app",
+                "{'allow':['monitor'],'grants':[{'prefix':'app/','allow':['read']}]}");
+    rights_do(&rights, "PUT", "/users/app", "{'password':'a password','roles':['app']}");
+    char *token = header + strlen(header);
+    ASK(0, .method = "POST", .path = "/login",
+        .body = "{\"user\":\"app\",\"password\":\"a password\"}");
+    assert_int_equal(sscanf(answer.body, "{\"token\":\"%255[^\"]", token), 1);
+    assert_int_equal(ASK(0, .method = "POST", .path = "/login", .body = "", .headers = {header}),
+                     200);
+    assert_int_equal(sscanf(answer.body, "{\"token\":\"%255[^\"]", token), 1);
+    assert_int_equal(ASK(1, .path = "/whoami", .headers = {header}), 200);
+    assert_non_null(
+        strstr(answer.body, "\"allow\":[\"monitor\"],\"grants\":[{\"prefix\":\"app/\""));
+
+    token[20] = '\0';
+    assert_int_equal(ASK(0, .method = "POST", .path = "/login", .body = "", .headers = {header}),
+                     401);
+    header_expect("www-authenticate", "Bearer");
+    ASK(0, .path = "/key/a", .headers = {"tierkv-client: page"});
+    header_expect("www-authenticate", "Bearer");
+    ASK(0, .path = "/key/a");
+    header_expect("www-authenticate", "Basic");
+}
+
+static void an_event_source_is_refused_so_that_it_comes_again(void **state)
+{
+    const char *path = "/watch?prefix=&wait=1s", *accept = "Accept: text/event-stream";
+    cluster_node_kill(cluster, 1);
+    for (int tries = 0; ASK(0, .path = path, .headers = {accept}) != 503; tries++) {
+        assert_true(tries < 60);
+    }
+    assert_int_equal(ASK(0, .path = path, .headers = {accept, "Accept-Language: en"}), 200);
+    header_expect("content-type", "text/event-stream");
+    assert_non_null(strstr(answer.body, "event: error\ndata: {\"error\":{\"code\":\"no_leader\""));
+    cluster_node_run(cluster, 1);
+}
+
+static int start(void **state)
+{
+    cluster = cluster_new(2, (const char *const[]){"--http-allowed-origins=" PAGE, NULL});
+    cluster_node_flag(cluster, 1, "--console=false");
+    cluster_node_run(cluster, 0);
+    cluster_node_run(cluster, 1);
+    return 0;
+}
+
+static int stop(void **state)
+{
+    http_free(&answer);
+    cluster_stop(cluster);
+    return 0;
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_browsers_are_sent_on_to_the_console),
+        cmocka_unit_test(the_page_names_files_that_never_change),
+        cmocka_unit_test(an_allowed_page_writes_through_a_follower),
+        cmocka_unit_test(an_event_source_is_refused_so_that_it_comes_again),
+        cmocka_unit_test(a_page_renews_its_login_and_learns_its_rights),
+    };
+    return cmocka_run_group_tests(tests, start, stop);
+}
