@@ -208,7 +208,7 @@ if(TARGET tierkvd)
 get_target_property(tierkvd_libraries tierkvd LINK_LIBRARIES)
 add_executable(tierkvd_broken ${PROJECT_SOURCE_DIR}/src/main.c broken/defects.c)
 target_link_libraries(tierkvd_broken PRIVATE ${tierkvd_libraries})
-target_link_options(tierkvd_broken PRIVATE LINKER:--wrap=driver_read,--wrap=driver_submit
+target_link_options(tierkvd_broken PRIVATE LINKER:--wrap=driver_read_witnessed,--wrap=driver_submit
                     LINKER:--wrap=requests_find,--wrap=command_view_next,--wrap=watcher_add)
 foreach(source ${integration_sources})
   get_filename_component(name ${source} NAME_WE)
@@ -270,7 +270,7 @@ add_library(simulation_of_nodes OBJECT ${sim_sources} lib/log_disk/log_disk.c
 target_link_libraries(simulation_of_nodes PUBLIC testlib faultlib tierkv_node tierkv_kv tierkv_watch tierkv_replica
                       tierkv_state tierkv_command ${libs_tiers} tierkv_base)
 target_link_options(simulation_of_nodes INTERFACE
-                    LINKER:--wrap=driver_init,--wrap=driver_read,--wrap=driver_submit
+                    LINKER:--wrap=driver_init,--wrap=driver_read_witnessed,--wrap=driver_submit
                     LINKER:--wrap=state_apply_entry,--wrap=state_apply_empty
                     LINKER:--wrap=command_view_next,--wrap=requests_find,--wrap=store_look,--wrap=store_delete
                     LINKER:--wrap=cluster_version_check,--wrap=warm_resident,--wrap=reader_pool_submit

@@ -14,10 +14,10 @@ struct range_keys;
 struct watcher;
 struct watcher_type;
 
-int read_really(struct driver *driver, driver_read_done done,
-                void *owner) __asm__("__real_driver_read");
-int read_maybe(struct driver *driver, driver_read_done done,
-               void *owner) __asm__("__wrap_driver_read");
+int read_really(struct driver *driver, struct driver_witness witness, driver_read_done done,
+                void *owner) __asm__("__real_driver_read_witnessed");
+int read_maybe(struct driver *driver, struct driver_witness witness, driver_read_done done,
+               void *owner) __asm__("__wrap_driver_read_witnessed");
 int submit_really(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
                   raft_index *ret_index) __asm__("__real_driver_submit");
 int submit_and_tell(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
@@ -44,10 +44,11 @@ static bool is_broken(const char *how)
 }
 
 /* A leader answers consistent reads without asking whether it still is one. */
-int read_maybe(struct driver *driver, driver_read_done done, void *owner)
+int read_maybe(struct driver *driver, struct driver_witness witness, driver_read_done done,
+               void *owner)
 {
     if (!is_broken("read without a quorum") || !driver_is_leader(driver)) {
-        return read_really(driver, done, owner);
+        return read_really(driver, witness, done, owner);
     }
     done(owner, 0, driver->applied);
     return 0;

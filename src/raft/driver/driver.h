@@ -254,9 +254,14 @@ int driver_snapshot(struct driver *driver, raft_index index, unsigned trailing, 
                     const void *manifest, size_t manifest_bytes);
 
 /* Calls `done` once a read of the local state is linearizable. 0, RAFT_NOTLEADER or RAFT_NOMEM. */
-int driver_read(struct driver *driver, driver_read_done done, void *owner);
 int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
                           driver_read_done done, void *owner);
+
+static inline int driver_read(struct driver *driver, driver_read_done done, void *owner)
+{
+    return driver_read_witnessed(driver, (struct driver_witness){0}, done, owner);
+}
+
 /* Whether a majority of the voters has answered that read round, or a later one. */
 bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce);
 

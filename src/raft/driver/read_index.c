@@ -155,11 +155,6 @@ static bool witness_confirms(const struct driver *driver, struct driver_witness 
            confirmations > voters / 2;
 }
 
-int driver_read(struct driver *driver, driver_read_done done, void *owner)
-{
-    return driver_read_witnessed(driver, (struct driver_witness){0}, done, owner);
-}
-
 int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
                           driver_read_done done, void *owner)
 {

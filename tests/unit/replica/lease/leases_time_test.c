@@ -55,7 +55,8 @@ bool status_leads(const struct replica *replica)
     return leads && now_ms < deposed_ms;
 }
 
-int driver_read(struct driver *driver, driver_read_done done, void *owner)
+int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
+                          driver_read_done done, void *owner)
 {
     done(owner, status_leads(tested) ? 0 : RAFT_NOTLEADER, 0);
     return 0;
