@@ -57,6 +57,9 @@ export async function open(method, path, {query, body, headers, signal}) {
   throw new ApiError(response.status, await response.json().catch(() => null));
 }
 
+/** A key's flags have 64 bits, which only a string can hold. @param {string} json */
+const parse = json => JSON.parse(json.replace(/,"flags":(\d+)/g, ',"flags":"$1"'));
+
 /**
  * Sends JSON and returns JSON, or throws an ApiError.
  * @param {string} method @param {string} path @param {Options} options @returns {Promise<any>}
@@ -65,7 +68,7 @@ export async function request(method, path, options = {}) {
   const timeout = AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : WRITE_MS_MAX);
   const signal = options.signal ? AbortSignal.any([timeout, options.signal]) : timeout;
   const response = await open(method, path, {...options, signal});
-  return response.json().catch(() => Promise.reject(new ApiError(0, null)));
+  return response.text().then(parse).catch(() => Promise.reject(new ApiError(0, null)));
 }
 
 /** @param {string} path @param {Query} [query] @param {AbortSignal} [signal] */

@@ -44,3 +44,6 @@ export function route() {
   const [, page = '', rest = '', view = ''] = /^#\/(\w+)\/?([^?]*)\??(.*)/.exec(location.hash) ?? [];
   return {page, rest: decode(rest), view};
 }
+
+/** The address of a key. A name that ends in a slash would otherwise mean the folder. @param {string} key */
+export const keyLink = key => link('keys', key) + (key.endsWith('/') ? '?value' : '');

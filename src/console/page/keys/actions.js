@@ -1,0 +1,169 @@
+// What a user can do besides typing. No action writes to the cluster: each one makes drafts.
+import {fromBytes, shellQuote, sizeOf, toBytes} from '../bytes.js';
+import {dialog} from '../dialog.js';
+import {h} from '../dom.js';
+import {bytes, count, plural} from '../format.js';
+import {Source, panel} from '../panel.js';
+import {keyLink, link, route} from '../session.js';
+import {announce, command, labeled, success, visible, warning} from '../widgets.js';
+import {diffView} from './diff.js';
+import {DRAFTS_MAX, draftOf, drafts} from './drafts.js';
+import {absent, folderOf, listAll, readKey} from './store.js';
+
+/** @typedef {import('./store.js').Entry} Entry */
+/** @typedef {import('./drafts.js').Draft} Draft */
+/** @typedef {import('../dom.js').Child} Child */
+
+const KEY_BYTES_MAX = 2048;
+const VALUE_BYTES_MAX = 16 << 20;
+const RESTORE_KEYS_MAX = 100000;
+const RESTORE_BYTES_MAX = 64 << 20;
+const ONLY_DRAFTS = 'Nothing changes until you publish.';
+
+/** @param {string} name */
+const named = name => h('code', null, visible(name));
+
+/** @param {Draft[]} added */
+function replacing(added) {
+  const n = added.filter(({key}) => drafts.get(key)).length;
+  return n > 0 && h('p', null, warning(`This replaces ${plural(n, 'draft')} of yours.`));
+}
+
+/** @param {Draft[]} added @param {string} href where to review them, if the user is on another screen */
+function add(added, href) {
+  drafts.set(...added);
+  announce(success(`${plural(drafts.all.length, 'draft')} to review`));
+  if (route().page !== 'keys') location.hash = href;
+}
+
+/** @param {string} folder */
+export function newKey(folder) {
+  const input = h('input.key', {required: true, value: folder, spellcheck: 'false', autocomplete: 'off'});
+  dialog('New key', [labeled('Name', input), h('p.muted', null, `Slashes make folders. ${ONLY_DRAFTS}`)], {
+    action: 'Create draft',
+    async submit() {
+      const key = input.value;
+      if (sizeOf(key) > KEY_BYTES_MAX) throw new Error(`a key has at most ${count(KEY_BYTES_MAX)} bytes`);
+      if (drafts.get(key) || (await readKey(key)).revision) throw new Error('this key exists already');
+      drafts.set(draftOf(absent(key), ''));
+      location.hash = keyLink(key);
+    },
+  });
+  input.setSelectionRange(folder.length, folder.length);
+}
+
+/** @param {string} key @param {string} value */
+export function download(key, value) {
+  const href = URL.createObjectURL(new Blob([toBytes(value)], {type: 'application/octet-stream'}));
+  h('a', {href, download: key.slice(folderOf(key).length) || 'value'}).click();
+  setTimeout(() => URL.revokeObjectURL(href));
+}
+
+/** @param {Entry} entry */
+export function upload(entry) {
+  const draft = drafts.get(entry.key) ?? draftOf(entry, '');
+  dialog('Upload a value', [
+    labeled('File', h('input', {type: 'file', name: 'file', required: true})),
+    h('p.muted', null, `The file becomes the value, byte for byte. ${ONLY_DRAFTS}`),
+    replacing([draft]),
+  ], {
+    action: 'Create draft',
+    async submit(fields) {
+      const file = /** @type {File} */ (fields.get('file'));
+      if (file.size > VALUE_BYTES_MAX) throw new Error(`no cluster takes a value above ${bytes(VALUE_BYTES_MAX)}`);
+      add([{...draft, value: fromBytes(new Uint8Array(await file.arrayBuffer()))}], keyLink(entry.key));
+    },
+  });
+}
+
+/** @param {Entry} now @param {Entry} then @returns {Draft} */
+const restoring = (now, then) => ({...draftOf(now, then.value), flags: then.flags});
+
+/** @param {Entry} then */
+export async function restoreKey(then) {
+  const now = await readKey(then.key);
+  const added = [restoring(now, then)];
+  await dialog('Restore a key', [
+    h('p', null, named(then.key),
+      then.revision ? ` gets its value of revision ${count(then.revision)}. ` : ' is deleted. ', ONLY_DRAFTS),
+    h('div.framed', {tabindex: 0}, diffView(now.value, then.value, 3)),
+    replacing(added),
+  ], {wide: true, action: 'Create draft', submit: () => add(added, keyLink(then.key))});
+}
+
+/**
+ * Works out the drafts for a prefix while a dialog is open, and adds them if the user agrees.
+ * @param {string} title @param {string} prefix
+ * @param {{plan: (signal: AbortSignal) => Promise<Draft[]>, describe: (planned: Draft[]) => Child, fields?: Child,
+ *   check?: () => void}} steps
+ */
+async function propose(title, prefix, {plan, describe, fields, check}) {
+  const open = new AbortController();
+  const source = new Source(open.signal, plan);
+  await dialog(title, [panel(source, 'read', planned => [describe(planned), replacing(planned)]), fields], {
+    action: 'Create drafts',
+    submit() {
+      if (!source.data) throw source.error ?? new Error('the keys are still being read');
+      if (source.data.length > DRAFTS_MAX) throw new Error(`one revision changes at most ${count(DRAFTS_MAX)} keys`);
+      check?.();
+      add(source.data, link('keys', folderOf(prefix)));
+    },
+  });
+  open.abort();
+}
+
+/** @param {string} prefix @param {number} revision @param {AbortSignal} signal */
+async function planRestore(prefix, revision, signal) {
+  const [then, now] = await Promise.all([{prefix, revision}, {prefix}].map(async range => {
+    const rows = await listAll(range, RESTORE_KEYS_MAX, signal);
+    if (rows.length > RESTORE_KEYS_MAX) throw new Error(`choose a prefix with at most ${count(RESTORE_KEYS_MAX)} keys`);
+    return new Map(rows.map(row => [row.key, row.revision]));
+  }));
+  const changed = [...new Set([...then.keys(), ...now.keys()])].filter(key => then.get(key) !== now.get(key));
+  const tooMuch = new Error(`${plural(changed.length, 'key')} have changed since, which is too much for one revision`);
+  if (changed.length > DRAFTS_MAX) throw tooMuch;
+  const planned = [];
+  let size = 0;
+  for (const key of changed) {
+    signal.throwIfAborted();
+    const draft = restoring(...await Promise.all([readKey(key), readKey(key, revision)]));
+    if (draft.value === draft.base) continue;
+    planned.push(draft);
+    size += (draft.value?.length ?? 0) + (draft.base?.length ?? 0);
+    if (size > RESTORE_BYTES_MAX) throw tooMuch;
+  }
+  return planned;
+}
+
+/** @param {string} prefix @param {number} revision */
+export function restorePrefix(prefix, revision) {
+  return propose(`Restore to revision ${count(revision)}`, prefix, {
+    plan: signal => planRestore(prefix, revision, signal),
+    describe(planned) {
+      if (!planned.length) return h('p', null, 'All values are as they were then.');
+      const deleted = planned.filter(draft => draft.value === null).length;
+      const created = planned.filter(draft => !draft.revision).length;
+      return h('p', null, 'Restoring ', prefix ? named(prefix) : 'all keys',
+        ` changes ${plural(planned.length - deleted - created, 'key')}, brings back ${count(created)}`,
+        ` and deletes ${count(deleted)}. ${ONLY_DRAFTS}`);
+    },
+  });
+}
+
+/** @param {string} prefix */
+export function deletePrefix(prefix) {
+  const input = h('input.key', {spellcheck: 'false', autocomplete: 'off'});
+  return propose('Delete a folder', prefix, {
+    plan: async signal =>
+      (await listAll({prefix}, DRAFTS_MAX, signal)).map(({key, revision}) => ({key, revision, value: null})),
+    describe: ({length}) => length > DRAFTS_MAX
+      ? [h('p', null, named(prefix), ` has more than ${count(DRAFTS_MAX)} keys. Use the command line:`),
+        command(`tierkv del --prefix ${shellQuote(prefix)}`)]
+      : h('p', null, 'This deletes ', h('b', null, plural(length, 'key')), ' under ', named(prefix), '. ', ONLY_DRAFTS),
+    fields: labeled('Type the prefix to confirm', input),
+    check() {
+      // Hidden characters may be typed as they are spelled out.
+      if (![prefix, named(prefix).textContent].includes(input.value)) throw new Error('that is not the prefix');
+    },
+  });
+}

@@ -1,0 +1,101 @@
+// CodeMirror, set up to change no byte that the user did not type.
+import {spell} from '../bytes.js';
+import {h, keep, stylesheet} from '../dom.js';
+import {hunksOf, linesOf} from './hunks.js';
+
+/** @param {string} name */
+const library = name => import(new URL(`../lib/${name}.js`, import.meta.url).href);
+await Promise.all([library('codemirror'), stylesheet('lib/codemirror.css')]);
+await Promise.all(['javascript', 'yaml', 'properties'].map(library));
+const {CodeMirror} = /** @type {any} */ (window);
+
+const MODES = {JSON: 'application/json', YAML: 'yaml', Properties: 'properties', Text: null};
+const MARKS_MAX = 500;
+// CodeMirror takes no Unicode classes. It would turn a no-break space into a blank, unless that is listed here.
+const SPECIAL = new RegExp(['[^ -~\xa1-\uffff]', '[\xad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f]',
+  '[\ufeff\ufff9-\ufffc]', '\udb40', '(?<=\udb40).'].join('|'));
+
+/** @param {string} key @param {string} value @returns {keyof MODES} */
+export function formatOf(key, value) {
+  if (/\.ya?ml$/i.test(key)) return 'YAML';
+  if (/\.(properties|ini|env|toml)$/i.test(key)) return 'Properties';
+  return /\.json$/i.test(key) || /^\s*(\{\s*["}]|\[\s*["{[\]\d])/.test(value) ? 'JSON' : 'Text';
+}
+
+/** A new line gets the ending and the indentation of the line that it continues. @param {any} view */
+function breakLine(view) {
+  if (view.isReadOnly()) return;
+  const {line, ch} = view.getCursor('from');
+  const text = view.getLine(line);
+  const crlf = view.getLine(line && line === view.lastLine() ? line - 1 : line).endsWith('\r');
+  if (text.endsWith('\r') && ch === text.length && !view.somethingSelected()) view.setCursor(line, ch - 1);
+  view.replaceSelection((crlf ? '\r\n' : '\n') + /^[ \t]*/.exec(text.slice(0, ch)), 'end', '+input');
+}
+
+export class Editor {
+  element = keep(h('div.editor'));
+  #view = CodeMirror(this.element, {
+    theme: 'tierkv',
+    lineNumbers: true,
+    lineSeparator: '\n',
+    inputStyle: 'contenteditable',
+    screenReaderLabel: 'Value',
+    tabindex: 0,
+    electricChars: false,
+    dragDrop: false,
+    specialChars: SPECIAL,
+    specialCharPlaceholder: (/** @type {string} */ character) => h('span.control', null, spell(character)),
+    extraKeys: {Tab: false, 'Shift-Tab': false, Enter: breakLine},
+  });
+  #value = '';
+  /** @type {{base?: string, value?: string, lines: unknown[]}} */
+  #marked = {lines: []};
+
+  /** @param {(value: string) => void} edited */
+  constructor(edited) {
+    Object.assign(this.#view.getInputField(), {role: 'textbox', ariaMultiLine: 'true'});
+    this.#view.on('changes', () => {
+      const value = this.#view.getValue();
+      if (value === this.#value) return;
+      this.#value = value;
+      edited(value);
+    });
+    new ResizeObserver(() => this.#view.refresh()).observe(this.element);
+  }
+
+  /** @param {{value: string, base: string, format: keyof MODES, editable: boolean}} state */
+  show({value, base, format, editable}) {
+    const view = this.#view;
+    if (view.getOption('mode') !== MODES[format]) view.setOption('mode', MODES[format]);
+    view.setOption('readOnly', !editable);
+    view.getInputField().ariaReadOnly = String(!editable);
+    if (value !== this.#value) {
+      const [{left, top}, selections] = [view.getScrollInfo(), view.listSelections()];
+      this.#value = value;
+      view.setValue(value);
+      view.clearHistory();
+      view.setSelections(selections);
+      view.scrollTo(left, top);
+    }
+    if (this.#marked.base !== base || this.#marked.value !== value) view.operation(() => this.#mark(base, value));
+  }
+
+  /** @param {string} base @param {string} value */
+  #mark(base, value) {
+    for (const line of this.#marked.lines) this.#view.removeLineClass(line, 'wrap', 'edited');
+    const lines = hunksOf(linesOf(base), linesOf(value)).flatMap(({to, added}) => added.map((_, i) => to + i))
+      .slice(0, MARKS_MAX).map(line => this.#view.addLineClass(line, 'wrap', 'edited'));
+    this.#marked = {base, value, lines};
+  }
+
+  /** An edit that the user can undo. @param {(value: string) => string} change */
+  rewrite(change) {
+    this.#view.setValue(change(this.#value));
+  }
+
+  /** @param {number} [line] counted from 1 */
+  focus(line) {
+    this.#view.focus();
+    if (line) this.#view.setCursor(line - 1, 0);
+  }
+}

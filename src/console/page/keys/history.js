@@ -1,0 +1,89 @@
+// The versions of a key. Each earlier one unfolds to what restoring it would change.
+import {fieldOf} from '../bytes.js';
+import {h} from '../dom.js';
+import {count} from '../format.js';
+import {Source, empty, panel} from '../panel.js';
+import {attempt, card, icon, visible} from '../widgets.js';
+import {restoreKey, restorePrefix} from './actions.js';
+import {diffView} from './diff.js';
+import {byline, since} from './parts.js';
+import {absent, folderOf, readKey, readVersions} from './store.js';
+
+/** @typedef {import('./store.js').Version} Version */
+
+const VERSIONS_AT_FIRST = 20;
+const VERSIONS_MAX = 1000;
+
+export class KeyHistory {
+  #limit = VERSIONS_AT_FIRST;
+  /** @type {{revision: number, source: Source<import('../dom.js').Child>, element: HTMLElement} | undefined} */
+  #unfolded;
+  #key;
+  #entry;
+
+  /** @param {string} key @param {Source<import('./store.js').Entry>} entry */
+  constructor(key, entry) {
+    this.#key = key;
+    this.#entry = entry;
+    this.source = new Source(entry.signal, signal => readVersions(key, this.#limit, signal));
+    this.element = card('', 'History', null, panel(this.source, 'read', page => [
+      h('span.muted.corner', {title: 'The history has all changes from then on'}, since(page)),
+      page.versions.length ? h('ol.history', null, page.versions.map((version, i) => this.#item(version, i === 0)))
+        : empty('No versions yet. Publishing makes the first.'),
+      page.next && this.#limit < VERSIONS_MAX && h('button', {click: () => this.#showOlder()}, 'Older'),
+    ]));
+    /** @type {number | undefined} */
+    let known;
+    entry.subscribe(() => {
+      const revision = entry.data?.revision ?? known;
+      if (known !== undefined && (known !== revision || entry.error)) {
+        this.source.refresh();
+        this.#unfolded?.source.refresh();
+      }
+      known = revision;
+    });
+  }
+
+  #showOlder() {
+    this.#limit = Math.min(VERSIONS_MAX, 3 * this.#limit);
+    this.source.refresh();
+  }
+
+  /** @param {Version} version */
+  async #details({revision, deleted}) {
+    const then = deleted ? absent(this.#key) : await readKey(this.#key, revision);
+    const now = this.#entry.data ?? await readKey(this.#key);
+    const folder = folderOf(this.#key);
+    return [
+      h('p.muted.small', null, 'Restoring it would change:'),
+      h('div.framed', {tabindex: 0}, diffView(now.value, then.value, 0)),
+      h('button', {click: attempt(() => restoreKey(then))}, icon('back'), 'Restore…'),
+      folder && h('p.small', null, h('button.link', {click: () => restorePrefix(folder, revision)},
+        h('span', null, 'Restore all of ', visible(folder), ' to this moment…'))),
+    ];
+  }
+
+  /** @param {Version} version */
+  #toggle(version) {
+    if (this.#unfolded?.revision === version.revision) {
+      this.#unfolded = undefined;
+    } else {
+      /** @type {Source<import('../dom.js').Child>} */
+      const source = new Source(this.source.signal, () => this.#details(version));
+      this.#unfolded = {revision: version.revision, source, element: panel(source, 'read', content => content)};
+    }
+    this.source.redraw();
+  }
+
+  /** @param {Version} version @param {boolean} isCurrent */
+  #item(version, isCurrent) {
+    const details = this.#unfolded?.revision === version.revision && this.#unfolded.element;
+    const face = [
+      h('span.row', null, byline(version), version.deleted && h('span.tag.del', null, 'deleted'),
+        isCurrent ? h('span.push.tag', null, 'current') : h('span.push.muted.small', null, count(version.revision))),
+      h('span', null, visible(fieldOf(version, 'note'))),
+    ];
+    return h('li', {'data-id': version.revision}, isCurrent ? h('div.entry', null, face)
+      : h('button.entry', {'aria-expanded': String(!!details), click: () => this.#toggle(version)}, face), details);
+  }
+}

@@ -1,0 +1,69 @@
+// Compares and merges values by lines. Only "\n" ends a line, so a CR is a character like any other.
+
+/** @typedef {{from: number, to: number, removed: string[], added: string[]}} Hunk at these old and new indexes */
+
+const COMPARE_MS_MAX = 100;
+const {diffArrays} = await import(new URL('../lib/diff.js', import.meta.url).href);
+
+/** @param {string | null} value */
+export const linesOf = value => value?.split('\n') ?? [];
+
+/** How many elements are equal at the start, and at the end. @param {ArrayLike<string>} a @param {typeof a} b */
+export function commonEnds(a, b) {
+  const shorter = Math.min(a.length, b.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && a[head] === b[head]) head++;
+  while (head + tail < shorter && a[a.length - 1 - tail] === b[b.length - 1 - tail]) tail++;
+  return [head, tail];
+}
+
+/**
+ * The algorithm is quadratic. When its time is up, everything counts as replaced.
+ * @param {string[]} old @param {string[]} now @returns {{value: string[], added?: boolean, removed?: boolean}[]}
+ */
+function compare(old, now) {
+  const replaced = [{value: old, removed: true}, {value: now, added: true}].filter(part => part.value.length);
+  const deadline = Date.now() + COMPARE_MS_MAX;
+  /** @param {string} a @param {string} b */
+  function comparator(a, b) {
+    if (a !== b && Date.now() > deadline) throw new RangeError('out of time');
+    return a === b;
+  }
+  try {
+    return replaced.length < 2 ? replaced : diffArrays(old, now, {comparator});
+  } catch {
+    return replaced;
+  }
+}
+
+/** @param {string[]} old @param {string[]} now */
+export function hunksOf(old, now) {
+  const [head, tail] = commonEnds(old, now);
+  const parts = compare(old.slice(head, old.length - tail), now.slice(head, now.length - tail));
+  /** @type {Hunk[]} */
+  const hunks = [{from: head, to: head, removed: [], added: []}];
+  let [from, to] = [head, head];
+  for (const {value, added, removed} of parts) {
+    const hunk = hunks[hunks.length - 1];
+    if (!added) from += value.length;
+    if (!removed) to += value.length;
+    if (added) hunk.added = hunk.added.concat(value);
+    else if (removed) hunk.removed = hunk.removed.concat(value);
+    else hunks.push({from, to, removed: [], added: []});
+  }
+  return hunks.filter(({removed, added}) => removed.length || added.length);
+}
+
+/** Applies the edits of all versions, or returns null if they touch. @param {string} base @param {string[]} versions */
+export function merge(base, ...versions) {
+  const lines = linesOf(base);
+  const hunks = versions.flatMap(version => hunksOf(lines, linesOf(version))).sort((a, b) => a.from - b.from);
+  const pieces = [];
+  let done = 0;
+  for (const {from, removed, added} of hunks) {
+    if (pieces.length && from <= done) return null;
+    pieces.push(lines.slice(done, from), added);
+    done = from + removed.length;
+  }
+  return [...pieces, lines.slice(done)].flat().join('\n');
+}

@@ -1,0 +1,41 @@
+// Checks and indents JSON as text. Parsing it would round numbers, and drop duplicate names.
+
+const STRING = /"[ !#-[\]-\uffff]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[ !#-[\]-\uffff]*)*"/;
+const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/;
+const TOKEN = new RegExp(`(${STRING.source})|(${SCALAR.source})|(?!^\ufeff)[^ \t\r\n]`, 'g');
+/** The kinds of token that begin a value: string, other scalar, object and array. */
+const VALUE = ['string', 'scalar', '{', '['];
+
+/** Returns the number of the first line with a mistake, or 0 for valid JSON. @param {string} text */
+export function faultyLine(text) {
+  /** @type {string[]} */
+  const closers = [];
+  let expected = VALUE;
+  for (const {0: token, 1: string, 2: scalar, index} of text.matchAll(TOKEN)) {
+    const kind = (string && (expected.includes('name') ? 'name' : 'string')) ?? (scalar && 'scalar') ?? token;
+    if (!expected.includes(kind)) return text.slice(0, index).split('\n').length;
+    if (kind === '{' || kind === '[') closers.push(kind === '{' ? '}' : ']');
+    if (kind === '}' || kind === ']') closers.pop();
+    const closer = closers.at(-1);
+    const member = closer === '}' ? ['name'] : VALUE;
+    if (!closer) expected = [];
+    else if (kind === '{' || kind === '[') expected = [...member, closer];
+    else expected = {name: [':'], ':': VALUE, ',': member}[kind] ?? [',', closer];
+  }
+  return expected.length ? text.trimEnd().split('\n').length : 0;
+}
+
+/** Changes only the white space between the tokens. @param {string} text valid JSON */
+export function indent(text) {
+  const newline = text.includes('\r\n') ? '\r\n' : '\n';
+  let depth = 0;
+  const pieces = (text.match(TOKEN) ?? ['']).map((token, i, tokens) => {
+    const previous = tokens[i - 1];
+    const opened = previous === '{' || previous === '[';
+    const closes = token === '}' || token === ']';
+    depth += Number(opened) - Number(closes);
+    if (opened !== closes || previous === ',') return newline + '  '.repeat(depth) + token;
+    return previous === ':' ? ` ${token}` : token;
+  });
+  return (text.startsWith('\ufeff') ? '\ufeff' : '') + pieces.join('') + text.slice(text.trimEnd().length);
+}

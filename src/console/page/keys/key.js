@@ -1,0 +1,67 @@
+// A key: its facts, its value, its watchers and its history.
+import {encode} from '../bytes.js';
+import {h, update} from '../dom.js';
+import {bytes, count, duration} from '../format.js';
+import {Source} from '../panel.js';
+import {MEDIUM, copy, fact, icon, mark, menu} from '../widgets.js';
+import {download, upload} from './actions.js';
+import {draftOf, drafts} from './drafts.js';
+import {KeyHistory} from './history.js';
+import {curl, title} from './parts.js';
+import {absent, listOne, readKey} from './store.js';
+import {ValueCard} from './value.js';
+import {watchersCard} from './watchers.js';
+
+/** @typedef {import('./store.js').Entry} Entry */
+
+const REFRESH_MS = 3000;
+
+/** Reads the value only if it is not the known one. @param {string} key @param {Entry} [known] */
+async function loadEntry(key, known) {
+  const row = await listOne(key, {details: true});
+  if (!row) return absent(key);
+  return row.revision === known?.revision ? {...row, value: known.value} : {...row, ...await readKey(key)};
+}
+
+/** @param {Entry} entry */
+function facts({tier, heat = 0, size = 0, revision, flags, lease, lock, expires_ms}) {
+  return revision > 0 && [
+    tier && fact('Lies in', h('span.row', {'aria-hidden': true}, mark(tier)), MEDIUM[tier]),
+    fact('Heat', h('span', {title: 'Rises with reads, and falls with time'}, `${heat} of 15`)),
+    fact('Size', bytes(size)),
+    fact('Revision', count(revision)),
+    flags && fact('Flags', flags),
+    lease && fact(lock ? 'Locked by lease' : 'Lease', lease),
+    expires_ms && fact('Expires', `in ${duration(expires_ms - Date.now())}`),
+  ];
+}
+
+/** @param {Entry} entry */
+function actions(entry) {
+  const {key} = entry;
+  const {value} = drafts.get(key) ?? entry;
+  return [
+    h('button', {click: () => copy(curl(`key/${encode(key)}?raw`))}, icon('copy'), 'Copy as curl'),
+    menu('More actions', icon('more'),
+      value !== null && h('button', {click: () => download(key, value)}, 'Download'),
+      h('button', {click: () => upload(entry)}, 'Upload…'),
+      value !== null && h('button', {click: () => drafts.set(draftOf(entry, null))}, 'Delete')),
+  ];
+}
+
+/** @param {string} key @param {AbortSignal} signal */
+export function keyView(key, signal) {
+  /** @type {Source<Entry>} */
+  const source = new Source(signal, () => loadEntry(key, source.data), REFRESH_MS);
+  const history = new KeyHistory(key, source);
+  const [tools, list] = [h('div.push.tools'), h('dl.facts')];
+  source.subscribe(() => {
+    update(tools, source.data && actions(source.data));
+    update(list, source.data && facts(source.data));
+  });
+  drafts.addEventListener('published', () => source.reset(), {signal});
+  return {
+    middle: [h('div.row.top', null, title(key), tools), list, new ValueCard(source).element],
+    right: [watchersCard({key}, signal, history.source), history.element],
+  };
+}

@@ -1,0 +1,42 @@
+// What the views of a key, of a folder and of the changes have in common.
+import {url} from '../api.js';
+import {fieldOf, shellQuote} from '../bytes.js';
+import {h} from '../dom.js';
+import {count, moment} from '../format.js';
+import {link} from '../session.js';
+import {attempt, visible} from '../widgets.js';
+import {folderOf, foldersOf} from './store.js';
+
+/** Makes a listener that loads the actions first. @param {(actions: typeof import('./actions.js')) => unknown} use */
+export const act = use => attempt(async () => use(await import('./actions.js')));
+
+/** A name whose folders are links. @param {string} name */
+export function title(name) {
+  if (!name) return h('h1', null, 'All keys');
+  const parent = folderOf(name.slice(0, -1));
+  return h('h1.key', null, foldersOf(parent).map((folder, i, all) =>
+    h('a', {href: link('keys', folder)}, visible(folder.slice(all[i - 1]?.length)))),
+  visible(name.slice(parent.length)));
+}
+
+/** A command that names the token by its variable. @param {string} path encoded, and with its query */
+export function curl(path, options = '') {
+  return ['curl -H "tierkv-forward: true"',
+    sessionStorage.getItem('token') && '-H "Authorization: Bearer $TIERKV_TOKEN"',
+    /\/\.\.?([/?]|$)/.test(path) && '--path-as-is', options, shellQuote(url('') + path)].filter(Boolean).join(' ');
+}
+
+/** Who made a change, and when. `by` is only the client's claim. @param {import('./store.js').Version} version */
+export function byline(version) {
+  const {user, from, time} = version;
+  const by = fieldOf(version, 'by');
+  return [
+    h('b', {title: from}, visible(user ?? (from ? 'anonymous' : 'no user'))),
+    by && h('span.muted.small', null, 'as ', visible(by)),
+    time && h('time.muted.small', {datetime: time, title: time}, moment(time)),
+  ];
+}
+
+/** How far back the history goes. @param {import('./store.js').Reach} reach */
+export const since = ({oldest = 1, oldest_time}) =>
+  `since ${oldest_time ? moment(oldest_time) : `revision ${count(oldest)}`}`;

@@ -1,0 +1,120 @@
+// The value of a key, or its draft: in the editor if it is text, and otherwise as a preview.
+import {hex, isUtf8, toBytes} from '../bytes.js';
+import {h} from '../dom.js';
+import {panel} from '../panel.js';
+import {icon, success, visible, warning} from '../widgets.js';
+import {download, upload} from './actions.js';
+import {draftOf, drafts} from './drafts.js';
+import {Editor, formatOf} from './editor.js';
+import {faultyLine, indent} from './json.js';
+import {whyNotText} from './store.js';
+
+/** @typedef {import('./store.js').Entry} Entry */
+/** @typedef {import('./drafts.js').Draft} Draft */
+
+const PREVIEW_BYTES = 1024;
+const BYTES_IN_ROW = 16;
+
+/** @param {Uint8Array} data */
+function hexDump(data) {
+  return Array.from({length: Math.ceil(data.length / BYTES_IN_ROW)}, (_, i) => {
+    const row = [...data.subarray(i * BYTES_IN_ROW, (i + 1) * BYTES_IN_ROW)];
+    return [hex(i * BYTES_IN_ROW, 4), row.map(byte => hex(byte)).join(' ').padEnd(3 * BYTES_IN_ROW),
+      String.fromCharCode(...row).replace(/[^ -~]/g, '.')].join('  ');
+  }).join('\n');
+}
+
+/** @param {string} value */
+function preview(value) {
+  const start = value.slice(0, PREVIEW_BYTES);
+  return h('pre.preview', {tabindex: 0},
+    isUtf8(value) ? start.split('\n').map(line => [visible(line), '\n']) : hexDump(toBytes(start)),
+    value.length > start.length && '\n…');
+}
+
+/** @param {string} value */
+function lineEndings(value) {
+  return [value.includes('\r\n') && 'CRLF', /(?<!\r)\n/.test(value) && 'LF'].filter(Boolean).join(' and ');
+}
+
+/** @param {string} key @param {string} value */
+function examine(key, value) {
+  const format = formatOf(key, value);
+  return {
+    value,
+    format,
+    obstacle: whyNotText(value),
+    fault: format === 'JSON' ? faultyLine(value) : 0,
+    traits: [format, 'UTF-8', lineEndings(value)].filter(Boolean).join(' · '),
+  };
+}
+
+export class ValueCard {
+  #editor = new Editor(value => this.#shown && drafts.type({...this.#shown, value}));
+  #editing = false;
+  /** What the editor shows. An edit builds on this revision, whatever was loaded since. @type {Draft | undefined} */
+  #shown;
+  /** @type {ReturnType<examine> | undefined} */
+  #examined;
+  #source;
+
+  /** @param {import('../panel.js').Source<Entry>} source */
+  constructor(source) {
+    const {signal} = source;
+    this.#source = source;
+    this.element = h('section.card.sheet.value', {'aria-label': 'Value'},
+      panel(source, 'read', entry => this.#render(entry)));
+    drafts.addEventListener('change', () => {
+      // Typing the old value again ends the draft, but not the editing.
+      this.#editing = this.#editor.element.contains(document.activeElement);
+      source.redraw();
+    }, {signal});
+  }
+
+  #edit() {
+    this.#editing = true;
+    this.#source.redraw();
+    this.#editor.focus();
+  }
+
+  /** @param {Entry} entry */
+  #withoutValue(entry) {
+    const create = () => {
+      drafts.set(draftOf(entry, ''));
+      this.#edit();
+    };
+    return h('div.blank', null, drafts.get(entry.key)
+      ? [h('p', null, 'Publishing will delete this key.'), h('button', {click: () => drafts.discard(entry)}, 'Keep it')]
+      : [h('p', null, 'This key does not exist.'), h('button', {click: create}, icon('plus'), 'Create it')]);
+  }
+
+  /** @param {number} fault */
+  #jsonTools(fault) {
+    const editor = this.#editor;
+    if (fault) return h('button.link', {click: () => editor.focus(fault)}, warning(`Not valid JSON: line ${fault}`));
+    return [success('Valid JSON'),
+      h('button.link', {click: () => editor.rewrite(value => faultyLine(value) ? value : indent(value))}, 'Indent')];
+  }
+
+  /** @param {Entry} entry */
+  #render(entry) {
+    const draft = drafts.get(entry.key);
+    this.#shown = draft ?? draftOf(entry, entry.value);
+    const {key, value, base} = this.#shown;
+    if (value === null) return this.#withoutValue(entry);
+    if (this.#examined?.value !== value) this.#examined = examine(key, value);
+    const {format, obstacle, fault, traits} = this.#examined;
+    const editable = this.#editing || Boolean(draft);
+    /** @param {string} about @param {import('../dom.js').Child[]} tools */
+    const head = (about, ...tools) => h('div.head', null, h('h2', null, editable ? 'Draft' : 'Value'),
+      h('span.muted', null, about), h('div.push.tools', null, tools));
+    if (obstacle) {
+      return [head(`A preview, because the value ${obstacle}`,
+        h('button', {click: () => download(key, value)}, icon('down'), 'Download'),
+        h('button', {click: () => upload(entry)}, icon('up'), 'Upload…')), preview(value)];
+    }
+    this.#editor.show({value, base: base ?? value, format, editable});
+    return [head(traits, editable ? format === 'JSON' && this.#jsonTools(fault)
+      : h('button', {click: () => this.#edit()}, icon('edit'), 'Edit')), this.#editor.element];
+  }
+}

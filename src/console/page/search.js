@@ -1,0 +1,114 @@
+// Finds keys by a part of their name or value. A request examines a bounded stretch, and the user decides to go on.
+import {read} from './api.js';
+import {fieldOf} from './bytes.js';
+import {modal} from './dialog.js';
+import {h, stylesheet} from './dom.js';
+import {plural} from './format.js';
+import {Source, empty, panel} from './panel.js';
+import {keyLink} from './session.js';
+import {icon, segments, visible, warning} from './widgets.js';
+
+/** @typedef {{contains: string, prefix: string, in: 'keys' | 'values', cold: boolean}} Question */
+/** @typedef {{keys: unknown[], examined: number, skipped: number, next?: string}} Found */
+
+await stylesheet('search.css');
+
+const TYPING_PAUSE_MS = 250;
+const MATCHES_AT_ONCE = 50;
+const REQUESTS_AT_ONCE = {keys: 10, values: 2};
+/** @type {Found} */
+const NOTHING = {keys: [], examined: 0, skipped: 0};
+
+/** @param {Question} question @param {Found} earlier @param {AbortSignal} signal */
+async function find(question, earlier, signal) {
+  let found = earlier;
+  for (let left = REQUESTS_AT_ONCE[question.in]; question.contains && left; left--) {
+    const page = await read('key', {...question, peek: true, limit: MATCHES_AT_ONCE, next: found.next}, signal);
+    found = {
+      keys: found.keys.concat(page.keys),
+      examined: found.examined + page.examined,
+      skipped: found.skipped + (page.skipped ?? 0),
+      next: page.next,
+    };
+    if (!page.next || page.keys.length) break;
+  }
+  return found;
+}
+
+/** Like the server, this ignores the case of ASCII letters only. @param {string} text @param {string} part */
+function highlighted(text, part) {
+  const [haystack, needle] = [text, part].map(one => one.replace(/[A-Z]/g, letter => letter.toLowerCase()));
+  const start = haystack.indexOf(needle);
+  if (start < 0) return visible(text);
+  const end = start + part.length;
+  return [visible(text.slice(0, start)), h('mark', null, visible(text.slice(start, end))), visible(text.slice(end))];
+}
+
+/** @param {unknown} row @param {string} part */
+function match(row, part) {
+  const [key, excerpt] = [fieldOf(row), fieldOf(row, 'excerpt').replace(/\r?\n */g, ' ')];
+  return h('li', null, h('a', {href: keyLink(key), click: event => event.target.closest('dialog').close()},
+    h('span.key', null, excerpt ? visible(key) : highlighted(key, part)),
+    excerpt && h('code.muted', null, highlighted(excerpt, part))));
+}
+
+/** The arrows move between the field and the matches. @param {KeyboardEvent} event */
+function navigate(event) {
+  const dialog = /** @type {HTMLElement} */ (event.currentTarget);
+  const stops = /** @type {HTMLElement[]} */ ([...dialog.querySelectorAll('.query input, li a')]);
+  const at = stops.findIndex(stop => stop === event.target);
+  const step = {ArrowDown: 1, ArrowUp: -1}[event.key];
+  if (step) stops[at + step]?.focus();
+  else if (event.key === 'Enter' && at === 0) stops[1]?.click();
+  else return;
+  event.preventDefault();
+}
+
+export function search() {
+  if (document.querySelector('dialog')) return;
+  const open = new AbortController();
+  /** @type {Question} */
+  const question = {contains: '', prefix: '', in: 'keys', cold: false};
+  let earlier = NOTHING;
+  const source = new Source(open.signal, async signal => {
+    if (question.contains) await new Promise(resolve => setTimeout(resolve, TYPING_PAUSE_MS));
+    return find(question, earlier, signal);
+  });
+  /** @param {Partial<Question>} change */
+  function ask(change) {
+    Object.assign(question, change);
+    earlier = NOTHING;
+    source.reset();
+  }
+  /** @param {Found} found */
+  function goOn(found) {
+    earlier = found;
+    source.refresh();
+  }
+  /** @param {Found} found */
+  function render(found) {
+    const {keys, examined, skipped, next} = found;
+    if (!question.contains) return empty('Type a part of a name or of a value. Searching moves no data between tiers.');
+    return [
+      keys.length ? h('ul', null, keys.map(row => match(row, question.contains)))
+        : empty(next ? 'No match so far.' : 'No match.'),
+      h('div.tools.small', null,
+        h('span.muted', {role: 'status'}, `${plural(keys.length, 'match', 'matches')} in ${plural(examined, 'key')}`),
+        skipped > 0 && [warning(`Skipped ${plural(skipped, 'value')} on the hard disk.`),
+          h('button.link', {click: () => ask({cold: true})}, 'Include them')],
+        next && h('button.push', {'data-id': 'next', click: () => goOn(found)}, 'Search further')),
+    ];
+  }
+  /** @param {string} label @param {keyof Question} name */
+  const input = (label, name) => h('input',
+    {placeholder: label, 'aria-label': label, spellcheck: 'false', input: event => ask({[name]: event.target.value})});
+  /** @type {HTMLDialogElement} */
+  const element = modal('search', 'Search',
+    h('div.row.query', null, icon('search'), input('Find a key or value', 'contains'),
+      h('button.plain', {'aria-label': 'Close', click: () => element.close()}, icon('close'))),
+    h('div.row', null, segments('Search in', ['Names', 'Values'], 0, i => ask({in: i ? 'values' : 'keys'})),
+      input('Only under this prefix', 'prefix')),
+    panel(source, 'read', render));
+  element.addEventListener('keydown', navigate);
+  element.addEventListener('close', () => open.abort());
+}
