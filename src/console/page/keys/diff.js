@@ -64,7 +64,7 @@ function described(kind, value) {
 /** @param {Line[]} lines */
 function view(lines) {
   const element = keep(h('div.diff'));
-  /** @param {number} limit */
+  /** @param {number} limit @returns {void} */
   const draw = limit => update(element, lines.slice(0, limit).map(row), lines.length > limit
     && h('button.link', {click: () => draw(2 * limit)}, `Show more (${plural(lines.length - limit, 'line')} left)`));
   draw(LINES_AT_ONCE);

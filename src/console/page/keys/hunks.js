@@ -8,7 +8,7 @@ const {diffArrays} = await import(new URL('../lib/diff.js', import.meta.url).hre
 /** @param {string | null} value */
 export const linesOf = value => value?.split('\n') ?? [];
 
-/** How many elements are equal at the start, and at the end. @param {ArrayLike<string>} a @param {typeof a} b */
+/** Counts the equal elements at both ends. @param {ArrayLike<string>} a @param {ArrayLike<string>} b */
 export function commonEnds(a, b) {
   const shorter = Math.min(a.length, b.length);
   let [head, tail] = [0, 0];

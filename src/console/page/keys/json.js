@@ -12,7 +12,8 @@ export function faultyLine(text) {
   const closers = [];
   let expected = VALUE;
   for (const {0: token, 1: string, 2: scalar, index} of text.matchAll(TOKEN)) {
-    const kind = (string && (expected.includes('name') ? 'name' : 'string')) ?? (scalar && 'scalar') ?? token;
+    let kind = scalar ? 'scalar' : token;
+    if (string) kind = expected.includes('name') ? 'name' : 'string';
     if (!expected.includes(kind)) return text.slice(0, index).split('\n').length;
     if (kind === '{' || kind === '[') closers.push(kind === '{' ? '}' : ']');
     if (kind === '}' || kind === ']') closers.pop();
