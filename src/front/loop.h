@@ -40,6 +40,7 @@ struct http_server {
     } buffers;
     _Atomic size_t kept_bytes; /* For shared_ranges.c */
     _Atomic size_t cold_turns; /* For runner.c */
+    _Atomic unsigned scans;    /* The same */
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: waiting_client.h */
     pthread_mutex_t watching_mutex;
