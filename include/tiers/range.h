@@ -16,6 +16,12 @@ struct tiers_row {
     struct tiers_claims claims;
     size_t value_len;
     const void *value; /* NULL: it was not asked for, or lies on the cold disk */
+
+    /* Only in a page whose tiers_range_options ask for them */
+    uint8_t tier;      /* enum tiers_tier: the fastest one that has the value */
+    uint8_t heat;      /* 0 to 15: about how often the key was accessed recently */
+    bool matches;      /* It contains the text */
+    uint32_t match_at; /* Offset of the first match */
 };
 
 /* Calls `visit` for each key of a space from `from` on and before `to`, in order, after the last
@@ -29,6 +35,21 @@ int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, si
 int tiers_scan_keys(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
                     const void *to, size_t to_len,
                     int (*visit)(void *context, const struct tiers_row *row), void *context);
+
+#define TIERS_CONTAINS_BYTES_MAX 256
+
+/* For browsing and searching. Zeros ask for nothing. The bytes are copied when the read begins. */
+struct tiers_range_options {
+    bool details;    /* Rows get `tier` and `heat` */
+    bool skips_cold; /* A row comes without its value if only the cold disk has that */
+    /* Rows get `matches`: of their values if those are read, else of their keys. ASCII case is ignored */
+    struct tiers_key contains;
+    /* A key that has the separator behind its first `prefix_len` bytes is in a folder, whose name ends
+     * there. The page has only the first key of each folder, without its value, and seeks past the others.
+     * The separator is at most as long as a key */
+    struct tiers_key separator;
+    size_t prefix_len;
+};
 
 /* A page of a range: its first keys, in order, all as they were at one position. The caller fills in
  * the first part, and keeps the struct until `done` has run or the read was cancelled. */
@@ -52,6 +73,8 @@ struct tiers_range {
     struct tiers_position position;
 
     void *operation_; /* For the engine */
+
+    struct tiers_range_options options; /* The caller fills them in, too */
 };
 
 /* Reads a page. Always answers later, on the thread of the reader, which it never blocks. Does not

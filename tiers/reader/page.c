@@ -12,6 +12,7 @@
 #define COLD_FIRST         16
 #define MEMORY_BYTES_FIRST (16u << 10)
 #define MEMORY_BYTES_MAX   (256u << 10)
+#define SEARCH_BYTES       4096
 
 /* ---- Memory ---- */
 
@@ -103,7 +104,94 @@ void page_clear(struct page *page)
     *page = kept;
 }
 
+/* ---- Options ---- */
+
+static void lower_copy(unsigned char *to, const unsigned char *from, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        to[i] = from[i] >= 'A' && from[i] <= 'Z' ? from[i] | 0x20 : from[i];
+    }
+}
+
+void page_options_set(struct page_query *query, const struct tiers_range_options *options)
+{
+    query->options = *options;
+    query->options.contains.bytes = query->contains;
+    query->options.separator.bytes = query->separator;
+    lower_copy(query->contains, options->contains.bytes, options->contains.len);
+    if (options->separator.len > 0) {
+        memcpy(query->separator, options->separator.bytes, options->separator.len);
+    }
+}
+
+/* Searches in pieces that overlap, so that memmem can do the work. */
+static void match_find(const struct page_query *query, const unsigned char *bytes, size_t n,
+                       struct tiers_row *row)
+{
+    const size_t len = query->options.contains.len;
+    unsigned char piece[SEARCH_BYTES];
+    for (size_t at = 0; len > 0 && at + len <= n; at += sizeof(piece) - len + 1) {
+        const size_t piece_len = n - at < sizeof(piece) ? n - at : sizeof(piece);
+        lower_copy(piece, bytes + at, piece_len);
+        const unsigned char *match = memmem(piece, piece_len, query->contains, len);
+        if (match != NULL) {
+            row->matches = true;
+            row->match_at = (uint32_t)(at + (size_t)(match - piece));
+            return;
+        }
+    }
+}
+
+static void details_find(const struct page_query *query, const struct row *found,
+                         struct tiers_row *row)
+{
+    const uint64_t hash = record_key_hash(query->space, row->key, row->key_len);
+    const struct tiers_record *record = NULL;
+    bool is_hot = found->record != NULL;
+    if (!is_hot && hot_peek(query->tiers->hot, hash, query->space, row->key, row->key_len,
+                            &record) != HOT_MISS) {
+        is_hot = !record->tombstone;
+        tiers_record_release(record);
+    }
+    row->tier = is_hot ? TIERS_TIER_HOT : found->item.cold ? TIERS_TIER_COLD : TIERS_TIER_WARM;
+    row->heat = (uint8_t)heat_estimate(query->tiers->heat, hash);
+}
+
+/* The length of the name of the row's folder. 0: it is in none. */
+static size_t folder_len(const struct page_query *query, const struct tiers_row *row)
+{
+    const size_t skipped = query->options.prefix_len, len = query->options.separator.len;
+    const unsigned char *key = row->key;
+    const unsigned char *separator =
+        len > 0 && row->key_len > skipped
+            ? memmem(key + skipped, row->key_len - skipped, query->separator, len)
+            : NULL;
+    return separator != NULL ? (size_t)(separator - key) + len : 0;
+}
+
+/* Goes behind all keys that begin with the name. `room` keeps the bound. TIERS_NOT_FOUND: no key can
+ * follow. */
+static int folder_leave(struct rows *rows, const unsigned char *name, size_t len,
+                        unsigned char room[TIERS_LONG_KEY_BYTES_MAX])
+{
+    while (len > 0 && name[len - 1] == UINT8_MAX) {
+        len--;
+    }
+    if (len == 0) {
+        return TIERS_NOT_FOUND;
+    }
+    memmove(room, name, len);
+    room[len - 1]++;
+    return rows_begin(rows, rows->view, rows->snapshot, rows->space, room, len);
+}
+
 /* ---- Rows ---- */
+
+static void value_set(const struct page_query *query, struct tiers_row *row, const void *value)
+{
+    row->value = value;
+    match_find(query, value, row->value_len, row);
+}
 
 int page_value_put(struct page *page, const struct page_query *query, const struct page_cold *cold,
                    const void *value, size_t value_len)
@@ -117,7 +205,7 @@ int page_value_put(struct page *page, const struct page_query *query, const stru
     if (value != cold->value) {
         memcpy(cold->value, value, value_len);
     }
-    row->value = cold->value;
+    value_set(query, row, cold->value);
     return 0;
 }
 
@@ -136,16 +224,16 @@ static int inline_put(struct page *page, const struct page_query *query,
 }
 
 /* Copies a cold value from the hot tier. False: that version is not there. */
-static bool hot_copy(struct tiers *tiers, enum tiers_space space, struct tiers_row *row,
+static bool hot_copy(const struct page_query *query, struct tiers_row *row,
                      const struct page_cold *cold)
 {
     const struct tiers_record *record = NULL;
     const enum hot_found found =
-        hot_peek(tiers->hot, record_key_hash(space, row->key, row->key_len), space, row->key,
-                 row->key_len, &record);
+        hot_peek(query->tiers->hot, record_key_hash(query->space, row->key, row->key_len),
+                 query->space, row->key, row->key_len, &record);
     if (found == HOT_HIT && tiers_record_digest(record) == cold->digest &&
         record->value_len == row->value_len) {
-        row->value = memcpy(cold->value, tiers_record_value(record), row->value_len);
+        value_set(query, row, memcpy(cold->value, tiers_record_value(record), row->value_len));
     }
     if (found != HOT_MISS) {
         tiers_record_release(record);
@@ -159,8 +247,7 @@ static int value_add(struct page *page, const struct page_query *query, struct w
 {
     struct tiers_row *row = &page->rows[page->n - 1];
     if (found->record != NULL) {
-        memcpy(room, value, row->value_len);
-        row->value = room;
+        value_set(query, row, memcpy(room, value, row->value_len));
         return 0;
     }
     struct page_cold cold = {.row = page->n - 1,
@@ -170,7 +257,7 @@ static int value_add(struct page *page, const struct page_query *query, struct w
     if (!found->item.cold) {
         return inline_put(page, query, &cold, snapshot, &found->item);
     }
-    if (hot_copy(query->tiers, query->space, row, &cold)) {
+    if (hot_copy(query, row, &cold) || query->options.skips_cold) {
         return 0;
     }
     if (!query->reads_cold) {
@@ -184,41 +271,54 @@ static int value_add(struct page *page, const struct page_query *query, struct w
 }
 
 static int row_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
-                   const struct row *found, size_t bytes)
+                   const struct row *found, const struct tiers_row *described, bool with_value)
 {
-    unsigned char *key = memory_take(page, bytes);
+    unsigned char *key =
+        memory_take(page, found->key_len + (with_value ? described->value_len : 0));
     if (key == NULL || rows_reserve(page, query->keys_max) != 0) {
         return TIERS_NO_MEMORY;
     }
     struct tiers_row *row = &page->rows[page->n++];
-    rows_describe(found, row);
-    const void *value = row->value;
-    memcpy(key, row->key, row->key_len);
-    row->key = key;
+    *row = *described;
+    row->key = memcpy(key, row->key, row->key_len);
     row->value = NULL;
-    return query->values ? value_add(page, query, snapshot, found, value, key + row->key_len) : 0;
+    if (!query->values) {
+        match_find(query, key, row->key_len, row);
+    }
+    return with_value
+               ? value_add(page, query, snapshot, found, described->value, key + row->key_len)
+               : 0;
 }
 
-static int rows_copy(struct rows *rows, const struct page_query *query,
-                     const atomic_bool *cancelled, struct page *page)
+static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
+                     const struct page_query *query, const atomic_bool *cancelled,
+                     struct page *page)
 {
+    const struct tiers_range_options *options = &query->options;
+    unsigned char bound[TIERS_LONG_KEY_BYTES_MAX];
     const struct row *found = NULL;
     size_t bytes_left = query->bytes_max;
-    int error = 0;
-    while ((error = rows_next(rows, &found)) == 0 &&
+    struct rows rows;
+    int error = rows_begin(&rows, view, snapshot, query->space, query->from, query->from_len);
+    while (error == 0 && (error = rows_next(&rows, &found)) == 0 &&
            !rows_is_past(found, query->to, query->to_len)) {
-        size_t bytes = found->key_len;
-        if (query->values) {
-            bytes += found->record != NULL ? found->record->value_len : found->item.value_len;
+        struct tiers_row row;
+        rows_describe(found, &row);
+        if (options->details || options->skips_cold) {
+            details_find(query, found, &row);
         }
+        const size_t name_len = folder_len(query, &row);
+        const bool with_value =
+            query->values && name_len == 0 && !(options->skips_cold && row.tier == TIERS_TIER_COLD);
+        const size_t bytes = row.key_len + (with_value ? row.value_len : 0);
         if (page->n > 0 && (page->n == query->keys_max || bytes > bytes_left)) {
             page->more = true;
             return 0;
         }
         bytes_left -= bytes < bytes_left ? bytes : bytes_left;
-        error = row_add(page, query, rows->snapshot, found, bytes);
-        if (error) {
-            return error;
+        error = row_add(page, query, snapshot, found, &row, with_value);
+        if (error == 0 && name_len > 0) {
+            error = folder_leave(&rows, row.key, name_len, bound);
         }
         if (atomic_load_explicit(cancelled, memory_order_relaxed)) {
             return TIERS_STOPPED;
@@ -251,15 +351,11 @@ int page_fill(struct warm_read *snapshot, const struct page_query *query,
               const atomic_bool *cancelled, struct page *page)
 {
     struct dirty_view *view = NULL;
-    struct rows rows;
     int error = state_begin(query->tiers, snapshot, &view, &page->position);
     if (error) {
         return error;
     }
-    error = rows_begin(&rows, view, snapshot, query->space, query->from, query->from_len);
-    if (error == 0) {
-        error = rows_copy(&rows, query, cancelled, page);
-    }
+    error = rows_copy(view, snapshot, query, cancelled, page);
     warm_read_end(snapshot);
     dirty_view_close(view);
     return error;

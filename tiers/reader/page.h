@@ -18,10 +18,13 @@ struct page_query {
     bool values;
     bool
         reads_cold; /* Otherwise a value that only the cold disk has ends the page: TIERS_PENDING */
+    struct tiers_range_options options; /* Its bytes lie below */
     size_t from_len;
     size_t to_len;
     unsigned char from[TIERS_LONG_KEY_BYTES_MAX];
     unsigned char to[TIERS_LONG_KEY_BYTES_MAX];
+    unsigned char separator[TIERS_LONG_KEY_BYTES_MAX];
+    unsigned char contains[TIERS_CONTAINS_BYTES_MAX]; /* In lower case */
 };
 
 /* A value that is still to be read. */
@@ -48,6 +51,9 @@ struct page {
     size_t n_cold_max;
     struct page_memory *memory; /* Keys and values */
 };
+
+/* Copies the options into the query. */
+void page_options_set(struct page_query *query, const struct tiers_range_options *options);
 
 void page_free(struct page *page);
 /* Empties the page. Keeps some of its memory for the next content. */

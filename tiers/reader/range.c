@@ -258,6 +258,7 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
                                           .reads_cold = reads_cold,
                                           .from_len = range->from_len,
                                           .to_len = range->to_len}};
+    page_options_set(&read->query, &range->options);
     if (range->from_len > 0) {
         memcpy(read->query.from, range->from, range->from_len);
     }
@@ -272,7 +273,9 @@ static int range_begin(struct tiers_reader *reader, struct tiers_range *range, b
     if ((range->space != TIERS_SPACE_USER && range->space != TIERS_SPACE_SYSTEM) ||
         !engine_key_fits(reader->tiers, range->from_len) ||
         !engine_key_fits(reader->tiers, range->to_len) || range->keys_max < 1 ||
-        range->keys_max > KEYS_MAX || range->done == NULL) {
+        range->keys_max > KEYS_MAX || range->done == NULL ||
+        range->options.contains.len > TIERS_CONTAINS_BYTES_MAX ||
+        range->options.separator.len > TIERS_LONG_KEY_BYTES_MAX) {
         return TIERS_INVALID;
     }
     if (reader->ranges.n[reads_cold] == RANGES_MAX) {
@@ -299,7 +302,7 @@ static int range_begin(struct tiers_reader *reader, struct tiers_range *range, b
 
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
 {
-    return range_begin(reader, range, range->values);
+    return range_begin(reader, range, range->values && !range->options.skips_cold);
 }
 
 int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range)

@@ -86,8 +86,7 @@ bool rows_is_past(const struct row *row, const void *to, size_t to_len)
 void rows_describe(const struct row *row, struct tiers_row *ret_row)
 {
     const struct tiers_record *record = row->record;
-    ret_row->key = row->key;
-    ret_row->key_len = row->key_len;
+    *ret_row = (struct tiers_row){.key = row->key, .key_len = row->key_len};
     if (record == NULL) {
         ret_row->meta = row->item.meta;
         ret_row->claims = row->item.claims;
