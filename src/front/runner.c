@@ -28,6 +28,8 @@
 #define COLD_TURNS_MAX   8
 #define COLD_TURNS_LEAST 2
 #define COLD_TURN_BYTES  (8u << 20)
+/* Of the server. */
+#define SCANS_MAX 2
 
 /* ---- For the call ---- */
 
@@ -150,6 +152,24 @@ static void cold_turn_end(struct runner *runner)
     }
 }
 
+bool runner_scan_admit(struct runner *runner)
+{
+    _Atomic unsigned *scans = &runner->loop->server->scans;
+
+    for (unsigned taken = atomic_load(scans); !runner->scans && taken < SCANS_MAX;) {
+        runner->scans = atomic_compare_exchange_weak(scans, &taken, taken + 1);
+    }
+    return runner->scans;
+}
+
+static void scan_end(struct runner *runner)
+{
+    if (runner->scans) {
+        runner->scans = false;
+        atomic_fetch_sub(&runner->loop->server->scans, 1);
+    }
+}
+
 void runner_close(struct runner *runner)
 {
     if (runner->call.abandoned.n > 0 && runner->request->waits) {
@@ -160,6 +180,7 @@ void runner_close(struct runner *runner)
         page_bytes_give(runner);
     }
     cold_turn_end(runner);
+    scan_end(runner);
     runner_watch_end(runner);
     shared_range_leave(runner);
     queue_leave(runner);
@@ -403,6 +424,7 @@ static bool step_begin(struct runner *runner)
     }
     assert(runner->step == KV_STEP_DONE);
     cold_turn_end(runner);
+    scan_end(runner);
     shared_range_leave(runner);
     runner->done(runner);
     return false;

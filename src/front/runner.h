@@ -26,6 +26,7 @@ struct runner {
     bool going, replied;   /* For reads that are answered at once */
     bool page_is_borrowed; /* From the budget's reserve */
     bool has_cold_turn;    /* Its pages may wait for the cold disk */
+    bool scans;            /* See runner_scan_admit() */
     size_t page_bytes;     /* Taken while call.range is being read; else 0 */
     h2o_linklist_t queued; /* In a queue of the loop, or at a shared range */
     uint64_t queued_ms;
@@ -40,6 +41,10 @@ void runner_open(struct runner *runner, struct request *request, runner_done *do
 void runner_close(struct runner *runner);
 /* After a function that begins the call, and after KV_STEP_OUTSIDE. `done` comes now or later. */
 void runner_run(struct runner *runner);
+/* Before a call of kv_scan() is run: takes one of the node's places for scans, until the call is done. False: none is
+ * free. */
+bool runner_scan_admit(struct runner *runner);
+#define RUNNER_SCANS_BUSY "this node runs two searches or usage scans already: try again"
 
 static inline struct runner *runner_of(struct kv_call *call)
 {

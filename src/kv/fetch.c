@@ -83,7 +83,8 @@ static enum kv_step page_ask(struct kv_call *call, size_t keys_max, size_t bytes
                                        .to_len = rest->to.n,
                                        .keys_max = keys_max,
                                        .bytes_max = bytes_max,
-                                       .values = values};
+                                       .values = values,
+                                       .options.details = call->fetch.details};
     return kv_go(call, taken, KV_STEP_READ);
 }
 
@@ -226,6 +227,18 @@ static size_t least(size_t a, size_t b)
     return a < b ? a : b;
 }
 
+/* The engine seeks past each folder. Only for a page that is never rebased: the one key that it has of a folder
+ * could be too new. */
+static enum kv_step names_ask(struct kv_call *call, size_t names_max, size_t bytes_max)
+{
+    const struct fetch *fetch = &call->fetch;
+    const enum kv_step step = page_ask(call, names_max, bytes_max, fetch->values, page_taken);
+
+    call->range.options.separator = (struct tiers_key){fetch->separator.at, fetch->separator.n};
+    call->range.options.prefix_len = fetch->prefix_len;
+    return step;
+}
+
 static enum kv_step rows_continue(struct kv_call *call)
 {
     const struct fetch *fetch = &call->fetch;
@@ -242,6 +255,10 @@ static enum kv_step rows_continue(struct kv_call *call)
     }
     size_t n = call->losses > 0 ? PAGE_KEYS_MAX : PAGE_KEYS;
     const size_t bytes = call->losses > 0 ? PAGE_BYTES_MAX : PAGE_BYTES;
+    if (fetch->separator.n > 0 && fetch->separator.n <= TIERS_LONG_KEY_BYTES_MAX &&
+        fetch->at == 0 && fetch->n_pages == 0 && fetch->keep > 0) {
+        return names_ask(call, least(n, fetch->keep), least(bytes, enough));
+    }
     if (fetch->separator.n > 0) {
         n = call->losses > 0 ? n : FOLDED_KEYS_MAX;
     } else if (fetch->keep - fetch->rows.n < n) {

@@ -14,7 +14,7 @@ struct fetch {
     /* As in struct kv_list. A separator follows the first `prefix_len` bytes of a key. */
     struct kv_bytes separator;
     size_t prefix_len, bytes_enough, bytes_max;
-    bool counts;
+    bool counts, details;
     bool
         wants_absence; /* Otherwise a single key that is absent may have been deleted just after `revision` */
     bool borrows;      /* The row of a single key may point into call->record */

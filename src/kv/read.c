@@ -360,6 +360,7 @@ static enum kv_step page_fetch(struct kv_call *call)
                        .bytes_enough = keep != SIZE_MAX ? list->bytes_enough : 0,
                        .bytes_max = list->bytes_max,
                        .counts = list->counts,
+                       .details = list->details,
                        .wants_absence = true,
                        .borrows = list->takes_row,
                        .ignores_changes = list->accepts_inexact && call->losses > 1,
@@ -432,8 +433,8 @@ static enum kv_step read_begin(struct kv_call *call)
     if (listing->is_key) {
         return key_read(call);
     }
-    if (listing->list.encode == NULL || listing->rest.single || listing->rest.empty ||
-        (at != 0 && at < kv_floor(call))) {
+    if (listing->list.encode == NULL || listing->list.details || listing->rest.single ||
+        listing->rest.empty || (at != 0 && at < kv_floor(call))) {
         call->question.n = 0;
         return page_fetch(call);
     }

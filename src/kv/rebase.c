@@ -33,10 +33,14 @@ static enum kv_step history_failed(struct kv_call *call)
     return rebase_lacks_history(call) ? rebase_end(call, true) : kv_fail(call, KV_REPLICA);
 }
 
-/* Gives the row all of `to` but the key. False: there is no room. */
+/* Gives the row all of `to` but the key and its place. False: there is no room. */
 static bool row_set(const struct rebase *rebase, struct kv_row *row, struct kv_row to)
 {
     to.key = row->key;
+    to.tier = rebase->way == REBASE_FORWARD ? TIERS_TIER_HOT : row->tier;
+    to.heat = row->heat;
+    to.is_gone = row->is_gone;
+    to.value_bytes = (uint32_t)to.value.n;
     to.value.n = rebase->values ? to.value.n : 0;
     to.value.at = arena_copy(rebase->arena, to.value.at, to.value.n);
     *row = to;
@@ -129,7 +133,9 @@ static bool key_rebase(const struct rebase *rebase, size_t n_sorted,
         return true;
     }
     if (row == NULL) {
-        struct kv_row added = {.key = key_of(first), .mod_revision = first->revision};
+        struct kv_row added = {.key = key_of(first),
+                               .mod_revision = first->revision,
+                               .is_gone = rebase->way == REBASE_BACK};
         if (!row_keep(rebase->arena, &added) || !kv_rows_add(rebase->arena, rows, added)) {
             return false;
         }

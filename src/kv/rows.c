@@ -12,7 +12,10 @@ struct kv_row row_of_page(const struct tiers_row *row)
                            .version = row->meta.version,
                            .flags = row->meta.flags,
                            .expires_ms = row->meta.expires_ms,
-                           .claims = row->claims};
+                           .claims = row->claims,
+                           .value_bytes = (uint32_t)row->value_len,
+                           .tier = row->tier,
+                           .heat = row->heat};
 }
 
 struct kv_row row_of_record(const struct tiers_record *record)

@@ -10,6 +10,10 @@ struct kv_row {
     struct kv_bytes key, value;
     uint64_t create_revision, mod_revision, version, flags, expires_ms;
     struct tiers_claims claims;
+    /* Only with kv_list.details. Tier and heat are the key's present ones, as in struct tiers_row */
+    uint32_t value_bytes;
+    uint8_t tier, heat;
+    bool is_gone; /* It was deleted since, and lies in no tier */
 };
 
 struct kv_rows {

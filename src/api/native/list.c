@@ -32,7 +32,7 @@ struct list_query {
     struct uri_query usual;
     struct parameter_text prefix, next, delimiter;
     uint64_t limit, revision;
-    bool values;
+    bool values, details;
     bool all; /* Of a DELETE */
 };
 
@@ -72,10 +72,11 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
         {"delimiter", PARAMETER_TEXT, MEMBER(delimiter), 1, LIST_DELIMITER_BYTES_MAX, NULL},
         {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(usual.peek)},
+        {.name = "details", .kind = PARAMETER_FLAG, .at = MEMBER(details)},
     };
     static const struct parameter_list parameters = {
-        "prefix, next, limit, values, delimiter, revision, peek, level and max_stale", list,
-        sizeof(list) / sizeof(list[0])};
+        "prefix, next, limit, values, delimiter, revision, details, peek, level and max_stale",
+        list, sizeof(list) / sizeof(list[0])};
 
     if (!query_read_by(&parameters, req, loop, query, ret_given)) {
         return false;
@@ -136,6 +137,7 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
     }
     cursor->limit = given & GIVEN_LIMIT ? query->limit : cursor->limit;
     cursor->values = given & GIVEN_VALUES ? query->values : cursor->values;
+    cursor->details |= query->details;
     return true;
 }
 
@@ -149,7 +151,7 @@ struct list {
 
 /* Keys that count as one come last. Each is a string, or {"key_base64":…} if it is not UTF-8. */
 static void member_write(struct text *text, const struct kv_row *row, bool is_first,
-                         bool with_value)
+                         bool with_value, bool with_details)
 {
     const bool is_folded = row->mod_revision == 0;
 
@@ -159,18 +161,31 @@ static void member_write(struct text *text, const struct kv_row *row, bool is_fi
     } else {
         json_object_begin(text, NULL);
         row_write(text, row, with_value && !is_folded);
+        if (with_details && !is_folded) {
+            row_details_write(text, row);
+        }
         json_object_end(text);
     }
 }
 
 static void key_write(struct text *text, const struct kv_row *row, bool is_first)
 {
-    member_write(text, row, is_first, false);
+    member_write(text, row, is_first, false, false);
 }
 
 static void value_write(struct text *text, const struct kv_row *row, bool is_first)
 {
-    member_write(text, row, is_first, true);
+    member_write(text, row, is_first, true, false);
+}
+
+static void key_details_write(struct text *text, const struct kv_row *row, bool is_first)
+{
+    member_write(text, row, is_first, false, true);
+}
+
+static void value_details_write(struct text *text, const struct kv_row *row, bool is_first)
+{
+    member_write(text, row, is_first, true, true);
 }
 
 static void list_answer(struct runner *runner)
@@ -220,21 +235,26 @@ static void list_get(h2o_req_t *req, struct loop *loop)
     }
     const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
     const char *from = cursor->from;
-    kv_range(&list->runner.call,
-             &(struct kv_range){.key = {from, cursor->prefix_len},
-                                .is_prefix = true,
-                                .limit = (int64_t)cursor->limit,
-                                .revision = cursor->revision < INT64_MAX ? (int64_t)cursor->revision
-                                                                         : INT64_MAX,
-                                .keys_only = !cursor->values},
-             &(struct kv_list){.encode = cursor->values ? value_write : key_write,
-                               .from = {from, cursor->from_len},
-                               .separator = {cursor->delimiter, cursor->delimiter_len},
-                               .folds_last = true,
-                               .bytes_enough = BYTES_MAX,
-                               .bytes_max = SIZE_MAX,
-                               .skips_hidden = true,
-                               .is_folder = cursor->is_folder});
+    list->runner.call.peeks |= cursor->details; /* Or the answer would change what it tells */
+    kv_range(
+        &list->runner.call,
+        &(struct kv_range){.key = {from, cursor->prefix_len},
+                           .is_prefix = true,
+                           .limit = (int64_t)cursor->limit,
+                           .revision =
+                               cursor->revision < INT64_MAX ? (int64_t)cursor->revision : INT64_MAX,
+                           .keys_only = !cursor->values},
+        &(struct kv_list){.encode = cursor->details
+                                        ? (cursor->values ? value_details_write : key_details_write)
+                                        : (cursor->values ? value_write : key_write),
+                          .details = cursor->details,
+                          .from = {from, cursor->from_len},
+                          .separator = {cursor->delimiter, cursor->delimiter_len},
+                          .folds_last = true,
+                          .bytes_enough = BYTES_MAX,
+                          .bytes_max = SIZE_MAX,
+                          .skips_hidden = true,
+                          .is_folder = cursor->is_folder});
     runner_run(&list->runner);
 }
 

@@ -3,7 +3,7 @@
  *   u8 version, u8 values, u64 revision, u16 limit, u16 prefix_len, u16 from_len, u8 delimiter_len,
  *   from, delimiter
  *
- * `values` is 0 without values, 1 with them, and 2 with those of a folder.
+ * `values` is 0 without values, 1 with them, and 2 with those of a folder. WITH_DETAILS may be added.
  */
 #include "api/native/list_cursor.h"
 
@@ -14,6 +14,7 @@
 
 #define CURSOR_VERSION 1
 #define LIMIT_MAX      10000
+#define WITH_DETAILS   4
 
 struct __attribute__((packed)) head {
     uint8_t version, values;
@@ -25,13 +26,15 @@ struct __attribute__((packed)) head {
 size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CURSOR_TEXT_BYTES])
 {
     unsigned char bytes[sizeof(struct head) + TIERS_LONG_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
-    const struct head head = {.version = CURSOR_VERSION,
-                              .values = cursor->values && cursor->is_folder ? 2 : cursor->values,
-                              .revision = htole64(cursor->revision),
-                              .limit = htole16((uint16_t)cursor->limit),
-                              .prefix_len = htole16((uint16_t)cursor->prefix_len),
-                              .from_len = htole16((uint16_t)cursor->from_len),
-                              .delimiter_len = (uint8_t)cursor->delimiter_len};
+    const struct head head = {
+        .version = CURSOR_VERSION,
+        .values = (uint8_t)((cursor->values && cursor->is_folder ? 2 : cursor->values) |
+                            (cursor->details ? WITH_DETAILS : 0)),
+        .revision = htole64(cursor->revision),
+        .limit = htole16((uint16_t)cursor->limit),
+        .prefix_len = htole16((uint16_t)cursor->prefix_len),
+        .from_len = htole16((uint16_t)cursor->from_len),
+        .delimiter_len = (uint8_t)cursor->delimiter_len};
     size_t n = sizeof(head);
 
     memcpy(bytes, &head, sizeof(head));
@@ -53,7 +56,8 @@ static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor
     memcpy(&head, bytes, sizeof(head));
     *cursor = (struct list_cursor){.revision = le64toh(head.revision),
                                    .limit = le16toh(head.limit),
-                                   .values = head.values != 0,
+                                   .values = (head.values & ~WITH_DETAILS) != 0,
+                                   .details = (head.values & WITH_DETAILS) != 0,
                                    .is_folder = head.values == 2,
                                    .prefix_len = le16toh(head.prefix_len),
                                    .from_len = le16toh(head.from_len),

@@ -4,6 +4,8 @@
 #include "json/text.h"
 #include "json/writer.h"
 
+const char *const row_tier_names[] = {"hot", "warm", "cold"};
+
 static char *number_write(char *out, const char *before, uint64_t number)
 {
     return number == 0 ? out : json_number_write(stpcpy(out, before), number);
@@ -39,4 +41,13 @@ void row_write(struct text *text, const struct kv_row *row, bool with_value)
     const char *end =
         row_numbers_write(number_write(numbers, ",\"revision\":", row->mod_revision), row);
     text_add(text, numbers, (size_t)(end - numbers));
+}
+
+void row_details_write(struct text *text, const struct kv_row *row)
+{
+    json_put_u64(text, "size", row->value_bytes);
+    if (!row->is_gone) {
+        json_put_string(text, "tier", row_tier_names[row->tier]);
+        json_put_u64(text, "heat", row->heat);
+    }
 }
