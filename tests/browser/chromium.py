@@ -1,4 +1,4 @@
-"""Drives one tab of a headless Chromium by the DevTools protocol, over a pair of pipes."""
+"""Drives the tabs of a headless Chromium by the DevTools protocol, over a pair of pipes."""
 import base64
 import json
 import os
@@ -13,6 +13,9 @@ WAIT_S_MAX = 300
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--disable-extensions",
          "--disable-dev-shm-usage", "--hide-scrollbars", "--remote-debugging-pipe"]
+KEY_CODES = {"Backspace": 8, "Tab": 9, "Enter": 13, "Escape": 27, "End": 35, "Home": 36, "ArrowLeft": 37,
+             "ArrowUp": 38, "ArrowRight": 39, "ArrowDown": 40, "Delete": 46, "/": 191}
+MODIFIERS = {"Control": 2, "Shift": 8}
 
 
 class Chromium:
@@ -34,12 +37,14 @@ class Chromium:
         self.session = ""
         self.events: list[dict[str, Any]] = []
 
-    def attach(self) -> None:
-        target = self.call("Target.createTarget", url="about:blank")["targetId"]
+    def attach(self) -> str:
+        """Opens a tab, and returns its target id. Calls go to the tab that `session` names."""
+        target: str = self.call("Target.createTarget", url="about:blank")["targetId"]
         self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for domain in ("Page", "Runtime", "Log", "Network"):
             self.call(f"{domain}.enable")
         self.call("Emulation.setFocusEmulationEnabled", enabled=True)
+        return target
 
     def close(self) -> None:
         """Chromium ends when its pipe closes."""
@@ -66,7 +71,7 @@ class Chromium:
         assert self.process.stdin
         self.last_id += 1
         request = {"id": self.last_id, "method": method, "params": parameters}
-        if self.session and not method.startswith("Browser."):
+        if self.session and not method.startswith(("Browser.", "Target.")):
             request["sessionId"] = self.session
         self.process.stdin.write(json.dumps(request).encode() + b"\0")
         self.process.stdin.flush()
@@ -105,12 +110,24 @@ class Chromium:
             element.scrollIntoView({{block: 'center'}});
             const box = element.getBoundingClientRect();
             [box.x + box.width / 2, box.y + box.height / 2] }}""")
+        self.click_at(x, y)
+
+    def click_at(self, x: float, y: float) -> None:
         for kind in ("mousePressed", "mouseReleased"):
             self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
 
-    def press_enter(self) -> None:
-        for kind in ("keyDown", "keyUp"):
-            self.call("Input.dispatchKeyEvent", type=kind, key="Enter", text="\r", windowsVirtualKeyCode=13)
+    def press(self, *chords: str) -> None:
+        """Presses keys such as "Enter", "x" or "Shift+Tab"."""
+        for chord in chords:
+            *held, key = chord.split("+")
+            text = "\r" if key == "Enter" else key if len(key) == 1 and not held else ""
+            for kind in ("keyDown", "keyUp"):
+                self.call("Input.dispatchKeyEvent", type=kind, key=key, text=text,
+                          windowsVirtualKeyCode=KEY_CODES.get(key) or ord(key.upper()),
+                          modifiers=sum(MODIFIERS[name] for name in held))
+
+    def type(self, text: str) -> None:
+        self.call("Input.insertText", text=text)
 
     def screenshot(self) -> bytes:
         """Returns the whole page as PNG."""

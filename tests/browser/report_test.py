@@ -248,7 +248,7 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(self.texts("#figure-1 td:first-child"), ["9", "700", "80", "6,000"])
         self.assertEqual(self.texts("[aria-sort=ascending]"), ["lru"])
         self.browser.evaluate("document.querySelector('#figure-1 th:nth-child(2) button').focus()")
-        self.browser.press_enter()
+        self.browser.press("Enter")
         self.assertEqual(self.texts("#figure-1 td:first-child"), ["80", "700", "9", "6,000"])
         self.assertEqual(self.texts("[aria-sort=descending]"), ["lru"])
 
