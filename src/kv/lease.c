@@ -92,8 +92,17 @@ enum kv_step lease_rows_read(struct kv_call *call, char letter, uint64_t id, siz
     return kv_go(call, page_taken, KV_STEP_READ);
 }
 
-/* Of a row of either letter. */
-static uint64_t row_id(const struct tiers_row *row)
+enum kv_step lease_rows_read_from(struct kv_call *call, char letter, uint64_t id,
+                                  enum kv_step (*take)(struct kv_call *, const struct tiers_row *),
+                                  kv_resume *taken)
+{
+    const enum kv_step step = lease_rows_read(call, letter, id, PAGE_ROWS, take, taken);
+
+    call->range.to_len = range_prefix_end(&letter, 1, call->leasing->to);
+    return step;
+}
+
+uint64_t lease_row_id(const struct tiers_row *row)
 {
     uint64_t id = 0;
 
@@ -107,7 +116,7 @@ static uint64_t row_id(const struct tiers_row *row)
 static struct kv_lease lease_of_row(const struct tiers_row *row)
 {
     struct kv_lease lease = {
-        .id = row_id(row), .exists = true, .revision = row->meta.create_revision};
+        .id = lease_row_id(row), .exists = true, .revision = row->meta.create_revision};
     size_t n;
     const char *text = replica_lease_text(row->value, row->value_len, &n);
 
@@ -122,10 +131,15 @@ static bool text_keep(struct kv_call *call, struct kv_lease *lease)
     return lease->kind.at != NULL && lease->maker.at != NULL;
 }
 
+bool lease_row_keep(struct kv_call *call, const struct tiers_row *row, struct kv_lease *lease)
+{
+    *lease = lease_of_row(row);
+    return text_keep(call, lease);
+}
+
 static enum kv_step lease_take(struct kv_call *call, const struct tiers_row *row)
 {
-    call->lease = lease_of_row(row);
-    return text_keep(call, &call->lease) ? KV_STEP_AGAIN : kv_fail_memory(call);
+    return lease_row_keep(call, row, &call->lease) ? KV_STEP_AGAIN : kv_fail_memory(call);
 }
 
 enum kv_step lease_find(struct kv_call *call, uint64_t id, kv_resume *then)
@@ -382,7 +396,7 @@ static int ids_compare(const void *left, const void *right)
 /* Marks a lease that has a key on which the caller has no right. */
 static enum kv_step foreign_mark(struct kv_call *call, const struct tiers_row *row)
 {
-    struct kv_lease *found = bsearch(&(struct kv_lease){.id = row_id(row)}, call->leases,
+    struct kv_lease *found = bsearch(&(struct kv_lease){.id = lease_row_id(row)}, call->leases,
                                      call->n_leases, sizeof(*found), ids_compare);
 
     if (found != NULL &&

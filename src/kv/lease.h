@@ -1,4 +1,4 @@
-/* What lease.c, lease_permit.c and txn.c share. */
+/* What lease.c, lease_list.c, lease_permit.c and txn.c share. */
 #ifndef TIERKV_KV_LEASE_H
 #define TIERKV_KV_LEASE_H
 
@@ -21,6 +21,10 @@ struct leasing {
     size_t keys_max;
     bool skips_hidden;
 
+    /* lease_list.c */
+    size_t at; /* In call->leases */
+    kv_resume *timed;
+
     /* lease_permit.c */
     struct kv_lease_use *use, *end, one;
     kv_resume *permitted;
@@ -37,6 +41,14 @@ bool leasing_open(struct kv_call *call);
 enum kv_step lease_rows_read(struct kv_call *call, char letter, uint64_t id, size_t first_page_rows,
                              enum kv_step (*take)(struct kv_call *, const struct tiers_row *),
                              kv_resume *taken);
+/* The same for all leases from that id on. */
+enum kv_step lease_rows_read_from(struct kv_call *call, char letter, uint64_t id,
+                                  enum kv_step (*take)(struct kv_call *, const struct tiers_row *),
+                                  kv_resume *taken);
+/* Of a row of either letter. */
+uint64_t lease_row_id(const struct tiers_row *row);
+/* Reads a LEASE_ROW, with its text in call->work. False: there is no room. */
+bool lease_row_keep(struct kv_call *call, const struct tiers_row *row, struct kv_lease *lease);
 /* Fills in call->lease from this node's state, and goes on with `then`. */
 enum kv_step lease_find(struct kv_call *call, uint64_t id, kv_resume *then);
 /* The timer of a service's check has no keys, and its id can be guessed. False: see kv_permit(). */

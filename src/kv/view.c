@@ -5,12 +5,12 @@
 
 #include <xxhash.h>
 
-/* Moves the first readable part of *rest into *ret_part. False: there is none. */
+/* Moves the first permitted part of *rest into *ret_part. False: there is none. */
 static bool part_take(const struct grants *grants, const struct client_identity *identity,
-                      struct scope *rest, struct scope *ret_part)
+                      unsigned rights, struct scope *rest, struct scope *ret_part)
 {
     *ret_part = *rest;
-    if (rest->shape != SCOPE_RANGE || !authorize_part(grants, identity, RIGHT_READ, ret_part)) {
+    if (rest->shape != SCOPE_RANGE || !authorize_part(grants, identity, rights, ret_part)) {
         return false;
     }
     rest->from = ret_part->to;
@@ -36,11 +36,18 @@ bool view_make(struct arena *arena, const struct grants *grants,
                const struct client_identity *identity, const struct kv_span *span,
                struct kv_view *ret_view)
 {
+    return view_make_for(arena, grants, identity, RIGHT_READ, span, ret_view);
+}
+
+bool view_make_for(struct arena *arena, const struct grants *grants,
+                   const struct client_identity *identity, unsigned rights,
+                   const struct kv_span *span, struct kv_view *ret_view)
+{
     struct scope rest = scope_keys(span->from.at, span->from.n, span->to.at, span->to.n), scope;
     void *parts = NULL;
     size_t n = 0, capacity = 0;
 
-    while (!span->empty && part_take(grants, identity, &rest, &scope)) {
+    while (!span->empty && part_take(grants, identity, rights, &rest, &scope)) {
         struct kv_span part = {0};
         if (!bound_keep(arena, scope.from, scope.from_len, &part.from) ||
             !bound_keep(arena, scope.to, scope.to_len, &part.to) ||
@@ -84,7 +91,7 @@ uint64_t view_fingerprint(const struct grants *grants, const struct client_ident
 {
     uint64_t hash = 0;
 
-    for (struct scope part; part_take(grants, identity, &all, &part);) {
+    for (struct scope part; part_take(grants, identity, RIGHT_READ, &all, &part);) {
         hash = XXH3_64bits_withSeed(part.from, part.from_len, hash + 1);
         hash = XXH3_64bits_withSeed(part.to, part.to_len, hash);
     }

@@ -15,6 +15,10 @@ struct kv_view {
 bool view_make(struct arena *arena, const struct grants *grants,
                const struct client_identity *identity, const struct kv_span *span,
                struct kv_view *ret_view);
+/* The same for the parts on which it has one of these rights. */
+bool view_make_for(struct arena *arena, const struct grants *grants,
+                   const struct client_identity *identity, unsigned rights,
+                   const struct kv_span *span, struct kv_view *ret_view);
 /* The number of the first part that ends behind the key. view->n: there is none. */
 size_t view_find(const struct kv_view *view, struct kv_bytes key);
 bool view_contains(const struct kv_view *view, struct kv_bytes key);

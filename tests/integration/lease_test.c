@@ -281,7 +281,7 @@ static void requests_that_cannot_be_are_refused_with_a_code(void **state)
     expect(cluster, "POST", "/lease", "{\"time\":5}", 400, "unknown member");
     expect(cluster, "POST", "/lease", "[]", 400, "such as {\\\"ttl\\\":");
     expect(cluster, "POST", "/txn", "[]", 400, "such as {\\\"then\\\":");
-    expect(cluster, "GET", "/lease", NULL, 405, "method_not_allowed");
+    expect(cluster, "DELETE", "/lease", NULL, 405, "method_not_allowed");
     expect(cluster, "POST", "/lease/5", "{\"ttl\":90}", 400, "unknown member \\\"ttl\\\"");
     expect(cluster, "POST", "/lease/5", "{}", 200, "\"ttl\":60");
     expect(cluster, "GET", "/lease/x", NULL, 400, "invalid_lease");

@@ -6,6 +6,7 @@
 
 #include "api/native/call.h"
 #include "api/native/keys.h"
+#include "api/native/list_leases.h"
 #include "front/request.h"
 #include "http/body.h"
 #include "http/forward.h"
@@ -154,7 +155,7 @@ bool lease_id_member_read(h2o_req_t *req, struct loop *loop, const struct body_o
 
 /* ---- Answers ---- */
 
-static void seconds_write(struct text *text, const char *name, uint64_t ms)
+void lease_seconds_write(struct text *text, const char *name, uint64_t ms)
 {
     char digits[32];
     int n = snprintf(digits, sizeof(digits), "%" PRIu64 ".%03u", ms / 1000, (unsigned)(ms % 1000));
@@ -167,7 +168,7 @@ static void seconds_write(struct text *text, const char *name, uint64_t ms)
 
 static void keys_write(struct text *text, const struct kv_lease *lease)
 {
-    seconds_write(text, "left", lease->left_ms);
+    lease_seconds_write(text, "left", lease->left_ms);
     json_array_begin(text, "keys");
     for (size_t i = 0; i < lease->n_keys; i++) {
         json_object_begin(text, NULL);
@@ -201,7 +202,7 @@ static void answer(struct runner *runner)
     } else {
         lease_id_print(call->lease.id, id);
         json_put_string(&text, "lease", id);
-        seconds_write(&text, "ttl", call->lease.ttl_ms);
+        lease_seconds_write(&text, "ttl", call->lease.ttl_ms);
     }
     if (looks) {
         keys_write(&text, &call->lease);
@@ -274,8 +275,10 @@ void lease_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t 
 {
     uint64_t id = path_len > 0 ? lease_id_read(path, path_len) : 0;
 
-    if (path_len == 0 && !method_is(req, "POST")) {
-        respond_not_allowed(req, loop, "POST");
+    if (path_len == 0 && (method_is(req, "GET") || method_is(req, "HEAD"))) {
+        list_leases_endpoint(req, loop);
+    } else if (path_len == 0 && !method_is(req, "POST")) {
+        respond_not_allowed(req, loop, "GET, HEAD, POST");
     } else if (!method_is(req, "POST") && !method_is(req, "GET") && !method_is(req, "HEAD") &&
                !method_is(req, "DELETE")) {
         respond_not_allowed(req, loop, "GET, HEAD, POST, DELETE");

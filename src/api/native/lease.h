@@ -2,6 +2,7 @@
 #ifndef TIERKV_API_NATIVE_LEASE_H
 #define TIERKV_API_NATIVE_LEASE_H
 
+#include "base/text.h"
 #include "front/loop.h"
 #include "json/body_object.h"
 
@@ -20,6 +21,8 @@ bool lease_is_taken_here(h2o_req_t *req, struct loop *loop);
 /* Ids are numbers from 1 to 2^63-1, in decimal. 0: it is none. */
 uint64_t lease_id_read(const char *text, size_t n);
 void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES]);
+/* Adds a member in seconds, with the decimals that it needs. */
+void lease_seconds_write(struct text *text, const char *name, uint64_t ms);
 
 /* Reads the body: nothing, or a JSON object with members of these names alone. false: the request was refused. Call
  * body_object_free() on it. */

@@ -8,7 +8,7 @@
 #include "api/native/call.h"
 #include "api/native/change.h"
 #include "api/native/keys.h"
-#include "api/native/list_cursor.h"
+#include "api/native/list_search.h"
 #include "api/native/value_answer.h"
 #include "base/utf8.h"
 #include "http/respond.h"
@@ -28,64 +28,44 @@
 
 /* ---- The query ---- */
 
-struct list_query {
-    struct uri_query usual;
-    struct parameter_text prefix, next, delimiter;
-    uint64_t limit, revision;
-    bool values, details;
-    bool all; /* Of a DELETE */
-};
-
 enum { GIVEN_MAX_STALE = 2, GIVEN_PREFIX = 4, GIVEN_NEXT = 8, GIVEN_LIMIT = 16, GIVEN_VALUES = 32 };
 
-#define MEMBER(name) offsetof(struct list_query, name)
-
-static bool query_read_by(const struct parameter_list *parameters, h2o_req_t *req,
-                          struct loop *loop, struct list_query *query, uint64_t *ret_given)
+static bool is_search(const struct list_query *query)
 {
-    size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-    char error_text[URI_ERROR_BYTES];
-
-    *query = (struct list_query){.delimiter.bytes = "", .values = true};
-    if (!parameters_parse_texts(parameters, req->path.base + at, req->path.len - at,
-                                h2o_mem_alloc_pool(&req->pool, req->path.len - at + 1), query,
-                                sizeof(*query), ret_given, error_text)) {
-        respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NOT_APPLIED);
-        return false;
-    }
-    return true;
+    return query->contains.n > 0 || query->in.n > 0 || query->cold;
 }
 
 static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *query,
                         uint64_t *ret_given)
 {
     static const struct parameter list[] = {
-        {.name = "level", .kind = PARAMETER_LEVEL, .at = MEMBER(usual.level)},
-        {.name = "max_stale",
-         .kind = PARAMETER_DURATION,
-         .at = MEMBER(usual.stale_ms_max),
-         .max = UINT64_MAX},
-        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
-        {"next", PARAMETER_TEXT, MEMBER(next), 1, LIST_CURSOR_TEXT_BYTES, NULL},
-        {"limit", PARAMETER_NUMBER, MEMBER(limit), 1, LIMIT_MAX, "a number from 1 to 10000"},
-        {.name = "values", .kind = PARAMETER_FLAG, .at = MEMBER(values)},
-        {"delimiter", PARAMETER_TEXT, MEMBER(delimiter), 1, LIST_DELIMITER_BYTES_MAX, NULL},
-        {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
-        {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(usual.peek)},
-        {.name = "details", .kind = PARAMETER_FLAG, .at = MEMBER(details)},
+        LIST_LEVEL,
+        LIST_MAX_STALE,
+        LIST_PREFIX,
+        LIST_NEXT,
+        {"limit", PARAMETER_NUMBER, LIST_MEMBER(limit), 1, LIMIT_MAX, "a number from 1 to 10000"},
+        {.name = "values", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(values)},
+        {"delimiter", PARAMETER_TEXT, LIST_MEMBER(delimiter), 1, LIST_DELIMITER_BYTES_MAX, NULL},
+        {"revision", PARAMETER_NUMBER, LIST_MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
+        LIST_PEEK,
+        {"contains", PARAMETER_TEXT, LIST_MEMBER(contains), 1, TIERS_CONTAINS_BYTES_MAX, NULL},
+        {"in", PARAMETER_TEXT, LIST_MEMBER(in), 1, 64, NULL},
+        {.name = "cold", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(cold)},
+        {.name = "details", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(details)},
     };
     static const struct parameter_list parameters = {
-        "prefix, next, limit, values, delimiter, revision, details, peek, level and max_stale",
+        "prefix, next, limit, values, delimiter, revision, details, contains, in, cold, peek, "
+        "level and max_stale",
         list, sizeof(list) / sizeof(list[0])};
 
-    if (!query_read_by(&parameters, req, loop, query, ret_given)) {
+    if (!list_query_read(&parameters, req, loop, query, ret_given)) {
         return false;
     }
-    if (!(*ret_given & GIVEN_PREFIX) == !(*ret_given & GIVEN_NEXT)) {
+    const bool has_cursor = (*ret_given & GIVEN_NEXT) != 0 && !is_search(query);
+    if (((*ret_given & GIVEN_PREFIX) != 0) == has_cursor) {
         respond_error(req, loop, 400, "invalid_query",
-                      *ret_given & GIVEN_NEXT
-                          ? "next knows its prefix: send /key?next=CURSOR without prefix"
-                          : "name a prefix: /key?prefix=P. An empty one stands for all keys",
+                      has_cursor ? "next knows its prefix: send /key?next=CURSOR without prefix"
+                                 : "name a prefix: /key?prefix=P. An empty one stands for all keys",
                       OUTCOME_NONE);
         return false;
     }
@@ -97,13 +77,13 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
 static bool delete_query_parse(h2o_req_t *req, struct loop *loop, struct list_query *query)
 {
     static const struct parameter list[] = {
-        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
-        {.name = "all", .kind = PARAMETER_FLAG, .at = MEMBER(all)},
+        LIST_PREFIX,
+        {.name = "all", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(all)},
     };
     static const struct parameter_list parameters = {"prefix and all", list, 2};
     uint64_t given;
 
-    if (!query_read_by(&parameters, req, loop, query, &given)) {
+    if (!list_query_read(&parameters, req, loop, query, &given)) {
         return false;
     }
     if ((given & 1) != 0 && (query->prefix.n > 0 || query->all)) {
@@ -131,8 +111,7 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
         memcpy(cursor->delimiter, query->delimiter.bytes, query->delimiter.n);
     } else if (!list_cursor_read(&query->next, h2o_mem_alloc_pool(&req->pool, query->next.n),
                                  cursor)) {
-        respond_error(req, loop, 400, "invalid_query",
-                      "next must be the one of the answer before, unchanged", OUTCOME_NONE);
+        respond_error(req, loop, 400, "invalid_query", LIST_NEXT_WRONG, OUTCOME_NONE);
         return false;
     }
     cursor->limit = given & GIVEN_LIMIT ? query->limit : cursor->limit;
@@ -229,7 +208,15 @@ static void list_get(h2o_req_t *req, struct loop *loop)
     struct list *list;
     uint64_t given;
 
-    if (!query_parse(req, loop, &query, &given) || !cursor_of(req, loop, &query, given, &read) ||
+    if (!query_parse(req, loop, &query, &given)) {
+        return;
+    }
+    if (is_search(&query)) {
+        query.values &= (given & GIVEN_VALUES) != 0;
+        list_search(req, loop, &query);
+        return;
+    }
+    if (!cursor_of(req, loop, &query, given, &read) ||
         (list = native_call_new(req, loop, &query.usual, sizeof(*list), list_answer)) == NULL) {
         return;
     }

@@ -1,0 +1,46 @@
+/* See list_query.h. The `next` of a scan is a key in base64url. */
+#include "api/native/list_query.h"
+
+#include "common/base64.h"
+#include "http/respond.h"
+#include "json/writer.h"
+
+bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, struct loop *loop,
+                     struct list_query *query, uint64_t *ret_given)
+{
+    size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    char error_text[URI_ERROR_BYTES];
+
+    *query = (struct list_query){
+        .prefix.bytes = "", .delimiter.bytes = "", .in.bytes = "", .values = true};
+    if (!parameters_parse_texts(parameters, req->path.base + at, req->path.len - at,
+                                h2o_mem_alloc_pool(&req->pool, req->path.len - at + 1), query,
+                                sizeof(*query), ret_given, error_text)) {
+        respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NOT_APPLIED);
+        return false;
+    }
+    return true;
+}
+
+bool list_query_scan(const struct list_query *query, char *room, struct kv_scan *scan)
+{
+    const struct parameter_text *next = &query->next;
+
+    scan->prefix = (struct kv_bytes){query->prefix.bytes, query->prefix.n};
+    scan->from = (struct kv_bytes){room, 0};
+    scan->limit = query->limit > 0 ? query->limit : LIST_SCAN_LIMIT_DEFAULT;
+    return next->n == 0 ||
+           (base64_decode_strict(next->bytes, next->n, room, next->n, &scan->from.n) &&
+            scan->from.n <= TIERS_LONG_KEY_BYTES_MAX && scan->from.n >= scan->prefix.n &&
+            memcmp(room, scan->prefix.at, scan->prefix.n) == 0);
+}
+
+void list_next_write(struct text *text, const struct kv_scan *scan)
+{
+    const struct kv_bytes key = scan->found.next;
+    char next[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX) + 1];
+
+    if (key.n > 0) {
+        json_put_stringn(text, "next", next, base64_encode_url(next, key.at, key.n));
+    }
+}

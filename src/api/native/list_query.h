@@ -1,0 +1,42 @@
+/* What the queries of lists, searches and other scans have in common. Runs on the loop's thread. */
+#ifndef TIERKV_API_NATIVE_LIST_QUERY_H
+#define TIERKV_API_NATIVE_LIST_QUERY_H
+
+#include "api/native/list_cursor.h"
+#include "front/loop.h"
+#include "kv/scan.h"
+
+struct list_query {
+    struct uri_query usual;
+    struct parameter_text prefix, next, delimiter, contains, in;
+    uint64_t limit, revision, lease;
+    bool values, details, cold;
+    bool all; /* Of a DELETE */
+};
+
+#define LIST_MEMBER(name) offsetof(struct list_query, name)
+
+/* clang-format off */
+#define LIST_LEVEL     {.name = "level", .kind = PARAMETER_LEVEL, .at = LIST_MEMBER(usual.level)}
+#define LIST_MAX_STALE {"max_stale", PARAMETER_DURATION, LIST_MEMBER(usual.stale_ms_max), 0, UINT64_MAX, NULL}
+#define LIST_PREFIX    {"prefix", PARAMETER_TEXT, LIST_MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL}
+#define LIST_NEXT      {"next", PARAMETER_TEXT, LIST_MEMBER(next), 1, LIST_CURSOR_TEXT_BYTES, NULL}
+#define LIST_PEEK      {.name = "peek", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(usual.peek)}
+/* clang-format on */
+
+/* Rows in the answer of a scan. */
+#define LIST_SCAN_LIMIT_DEFAULT 100
+#define LIST_SCAN_LIMIT_MAX     1000
+
+#define LIST_NEXT_WRONG "next must be the one of the answer before, unchanged"
+
+/* Texts lie in the request's pool. *ret_given as for parameters_parse(). False: the request was answered. */
+bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, struct loop *loop,
+                     struct list_query *query, uint64_t *ret_given);
+
+/* Sets the scan's prefix, from and limit. `room` has query->next.n bytes. False: LIST_NEXT_WRONG. */
+bool list_query_scan(const struct list_query *query, char *room, struct kv_scan *scan);
+/* Adds "next", unless the scan has reached its end. */
+void list_next_write(struct text *text, const struct kv_scan *scan);
+
+#endif
