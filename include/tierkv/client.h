@@ -165,6 +165,7 @@ struct tierkv_key_version {
     size_t value_len;
     char *user; /* Who made the change; NULL: not known */
     char *from; /* The address from which it came; NULL: not known */
+    char *note; /* What the writer has said about the change; NULL: nothing */
 };
 
 struct tierkv_versions {
@@ -200,6 +201,10 @@ struct tierkv_row {
     uint64_t holder;     /* The lease that holds the key as a lock; 0: none */
     uint64_t token;      /* Of the lock */
     int deleted;         /* Only in tierkv_watch(): the key was deleted */
+    /* Only in tierkv_list() with `details`, as on the node that has answered */
+    const char *tier; /* "hot", "warm" or "cold", a static string; NULL: not known */
+    uint64_t size;    /* Bytes of the value */
+    unsigned heat;    /* 0 to 15: about how often the key was accessed recently */
 };
 
 /* Reads a key with all that is known of it. `revision`: as it was then; 0: as it is. Call
@@ -220,6 +225,7 @@ struct tierkv_list_options {
     uint64_t revision; /* The keys as they were then; 0: as they are */
     const char *next;  /* From the answer before, to go on; NULL: from the beginning */
     int peek;          /* 1: the read counts as no access, and moves no value to a faster tier */
+    int details;       /* 1: rows have tier, size and heat. Implies `peek`. Needs release 0.3 */
 };
 
 struct tierkv_rows {

@@ -41,9 +41,9 @@ struct cli_item {
 struct cli {
     const char *endpoints;
     uint64_t timeout_ms;
-    bool json, help, version, force, check, keys, prefix, initial;
+    bool json, help, version, force, check, keys, prefix, initial, details;
     uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease, keep;
-    const char *delimiter, *exec;
+    const char *delimiter, *exec, *node;
     const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
     bool follow, delete, skip;
     const char *folder; /* Of certificates */
@@ -101,6 +101,8 @@ int cli_run_put(struct cli *cli, char **arguments, int n);
 int cli_run_role(struct cli *cli, char **arguments, int n);
 int cli_run_rollback(struct cli *cli, char **arguments, int n);
 int cli_run_status(struct cli *cli, char **arguments, int n);
+int cli_run_tiers(struct cli *cli, char **arguments, int n);
+int cli_run_top(struct cli *cli, char **arguments, int n);
 int cli_run_txn(struct cli *cli, char **arguments, int n);
 int cli_run_user(struct cli *cli, char **arguments, int n);
 int cli_run_watch(struct cli *cli, char **arguments, int n);

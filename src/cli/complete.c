@@ -157,6 +157,8 @@ static int word_complete(struct cli *cli, char **words, int at, const struct pla
         cli_options_list(stdout, verb, word);
     } else if (verb == NULL) {
         verbs_print(word);
+    } else if (strcmp(words[at - 1], "--node") == 0) {
+        members_print(cli, place);
     } else if (verb->actions != NULL) {
         action_complete(cli, verb, words + first, at - first, place);
     } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]")) {

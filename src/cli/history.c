@@ -6,14 +6,24 @@
 #include <string.h>
 #include <time.h>
 
-/* Widths of the columns of who made a change, and from where. 0: no version knows it. */
+/* Widths of the columns of who made a change, from where, and why. 0: no version knows it. */
 struct widths {
-    int user, from;
+    int user, from, note;
 };
+
+static int characters_count(const char *text)
+{
+    int n = 0;
+
+    for (; text != NULL && *text != '\0'; text++) {
+        n += (*text & 0xc0) != 0x80;
+    }
+    return n;
+}
 
 static int width_for(int width, const char *text)
 {
-    return text != NULL && (int)strlen(text) > width ? (int)strlen(text) : width;
+    return characters_count(text) > width ? characters_count(text) : width;
 }
 
 /* Returns the number of columns. */
@@ -24,7 +34,7 @@ static int cell_print(const char *text, int width)
     }
     text = text != NULL && *text != '\0' ? text : "-";
     cli_print_line(text, strlen(text), SIZE_MAX);
-    printf("%*s  ", width - (int)strlen(text), "");
+    printf("%*s  ", width - characters_count(text), "");
     return width + 2;
 }
 
@@ -41,6 +51,7 @@ static void version_print(const struct tierkv_key_version *version, struct width
     int used = printf("%-10" PRIu64 "  %-19s  ", version->revision, when);
     used += cell_print(version->user, widths.user);
     used += cell_print(version->from, widths.from);
+    used += cell_print(version->note, widths.note);
     if (version->deleted) {
         puts("(deleted)");
     } else {
@@ -72,6 +83,7 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
         for (size_t i = 0; i < versions->n; i++) {
             widths.user = width_for(widths.user, versions->versions[i].user);
             widths.from = width_for(widths.from, versions->versions[i].from);
+            widths.note = width_for(widths.note, versions->versions[i].note);
         }
         for (size_t i = 0; i < versions->n; i++) {
             version_print(&versions->versions[i], widths, columns);

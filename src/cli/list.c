@@ -88,9 +88,21 @@ static void row_line(const struct tierkv_row *row, size_t columns)
     putchar('\n');
 }
 
+#define DETAILS_FORMAT "%-4s  %4s  %9s  %10s  "
+
+static void details_print(const struct tierkv_row *row)
+{
+    printf("%-4s  %4u  %9" PRIu64 "  %10" PRIu64 "  ", row->tier != NULL ? row->tier : "-",
+           row->heat, row->size, row->revision);
+}
+
 static void beginning_print(void *context, const char *text)
 {
-    (void)context;
+    const struct cli *cli = context;
+
+    if (cli->details) {
+        printf(DETAILS_FORMAT, "-", "-", "-", "-");
+    }
     cli_print_line(text, strlen(text), SIZE_MAX);
     putchar('\n');
 }
@@ -102,7 +114,14 @@ static int lines_print(struct rows *rows)
     int code;
 
     rows->beginning = beginning_print;
+    rows->context = rows->cli;
+    if (rows->cli->details && isatty(STDOUT_FILENO)) {
+        printf(DETAILS_FORMAT "KEY\n", "TIER", "HEAT", "SIZE", "REVISION");
+    }
     while ((code = rows_next(rows, &row)) == CLI_OK && row != NULL) {
+        if (rows->cli->details) {
+            details_print(row);
+        }
         row_line(row, columns);
     }
     return code == CLI_OK ? cli_print_finish() : code;

@@ -17,7 +17,8 @@ void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t pr
                                       .prefix_len = prefix_len,
                                       .level = cli->level,
                                       .limit = (unsigned)cli->limit,
-                                      .keys_only = cli->keys,
+                                      .keys_only = cli->keys || cli->details,
+                                      .details = cli->details,
                                       .delimiter = cli->delimiter,
                                       .revision = revision,
                                       .peek = 1}};
@@ -232,6 +233,10 @@ bool row_print(FILE *out, const struct tierkv_row *row, const char *type)
     if (row->holder != 0) {
         fprintf(out, ",\"lock\":{\"lease\":\"%" PRIu64 "\",\"token\":%" PRIu64 "}", row->holder,
                 row->token);
+    }
+    if (row->tier != NULL) {
+        fprintf(out, ",\"size\":%" PRIu64 ",\"tier\":\"%s\",\"heat\":%u", row->size, row->tier,
+                row->heat);
     }
     fputc('}', out);
     return true;

@@ -42,6 +42,17 @@ static const char health_details[] =
     "If no endpoint names the members, the status is unknown. The exit code is then 3, or 4 if\n"
     "you lack the right, or 6 if TLS fails.\n";
 
+static const char tiers_details[] =
+    "Each node places its data by itself: hot is memory, warm the SSD, cold the hard disk. Reads\n"
+    "are those of the last minute, with their measured mean time. Needs the right monitor.\n"
+    "\n"
+    "With PREFIX it counts the keys that begin with it, each in its fastest tier, and their bytes\n"
+    "before compression. That needs the right read on PREFIX, and moves no data.\n";
+
+static const char top_details[] =
+    "Prints reads a second in the last minute on one node, estimated from a sample. Needs the\n"
+    "right monitor, and shows only names that you may read.\n";
+
 static const char del_details[] =
     "--prefix deletes any number of keys. Up to 65,536 keys, or 16 MiB of key names, go in one\n"
     "atomic request. More go in steps, and tierkv says so on standard error. Other clients then\n"
@@ -237,6 +248,10 @@ const struct cli_verb cli_verbs[] = {
     VERB("status", "", 0, 0, cli_run_status, "Print the state of the first node that answers."),
     VERB("health", "", 0, 0, cli_run_health, "Say whether writes are safe, and what to repair.",
          .details = health_details),
+    VERB("tiers", "[PREFIX]", 0, 1, cli_run_tiers, "Print where data lies and reads are answered.",
+         .details = tiers_details),
+    VERB("top", "", 0, 0, cli_run_top, "Print the most read prefixes or keys.",
+         .details = top_details),
     VERB("members", "[CHANGE]", 0, 6, cli_run_members,
          "List the members of the cluster, or change them.", .details = members_details,
          .actions = "add remove replace transfer promote demote"),

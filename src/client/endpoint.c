@@ -182,3 +182,14 @@ char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, c
     memcpy(out, query, query_len + 1);
     return target;
 }
+
+char *endpoint_parameter_add(char *target, const char *name, const void *value, size_t n)
+{
+    char *longer = NULL, *prefix = NULL;
+    if (target != NULL && asprintf(&prefix, "%s&%s=", target, name) >= 0) {
+        longer = endpoint_key_target(prefix, value, n, "");
+        free(prefix);
+    }
+    free(target);
+    return longer;
+}

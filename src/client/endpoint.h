@@ -34,5 +34,7 @@ bool endpoint_of_url(const char *url, char ret_endpoint[ENDPOINT_BYTES_MAX]);
  * unreserved characters and slashes stay as they are. The caller must free() the result; NULL if out
  * of memory. */
 char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, const char *query);
+/* Appends &NAME=VALUE to a target with a query, which it frees. From malloc. NULL: `target` was, or out of memory. */
+char *endpoint_parameter_add(char *target, const char *name, const void *value, size_t n);
 
 #endif

@@ -49,7 +49,8 @@ static int version_read(const json_t *object, struct tierkv_key_version *version
     }
     version->value = value;
     if (status == 0 &&
-        !(text_copy(object, "user", &version->user) && text_copy(object, "from", &version->from))) {
+        !(text_copy(object, "user", &version->user) && text_copy(object, "from", &version->from) &&
+          text_copy(object, "note", &version->note))) {
         status = TIERKV_NO_MEMORY;
     }
     return status;
@@ -84,6 +85,7 @@ void tierkv_versions_free(struct tierkv_versions *versions)
         free(versions->versions[i].value);
         free(versions->versions[i].user);
         free(versions->versions[i].from);
+        free(versions->versions[i].note);
     }
     free(versions->versions);
     free(versions->json);

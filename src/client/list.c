@@ -135,24 +135,13 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
     return 0;
 }
 
-/* Appends NAME=VALUE to a query. From malloc; frees `target`. */
-static char *parameter_add(char *target, const char *name, const void *value, size_t n)
-{
-    char *longer = NULL, *prefix = NULL;
-    if (target != NULL && asprintf(&prefix, "%s&%s=", target, name) >= 0) {
-        longer = endpoint_key_target(prefix, value, n, "");
-        free(prefix);
-    }
-    free(target);
-    return longer;
-}
-
 /* NULL: out of memory. */
 static char *target_make(const struct tierkv_list_options *options, bool peeks)
 {
     char query[160];
-    int n = snprintf(query, sizeof(query), "&level=%s%s%s", call_levels[options->level],
-                     options->keys_only ? "&values=false" : "", peeks ? "&peek" : "");
+    int n = snprintf(query, sizeof(query), "&level=%s%s%s%s", call_levels[options->level],
+                     options->keys_only ? "&values=false" : "", peeks ? "&peek" : "",
+                     options->details ? "&details" : "");
     if (options->limit != 0) {
         n += snprintf(query + n, sizeof(query) - (size_t)n, "&limit=%u", options->limit);
     }
@@ -164,7 +153,8 @@ static char *target_make(const struct tierkv_list_options *options, bool peeks)
     }
     char *target = endpoint_key_target("/key?prefix=", options->prefix, options->prefix_len, query);
     return options->delimiter != NULL
-               ? parameter_add(target, "delimiter", options->delimiter, strlen(options->delimiter))
+               ? endpoint_parameter_add(target, "delimiter", options->delimiter,
+                                        strlen(options->delimiter))
                : target;
 }
 

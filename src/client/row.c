@@ -109,6 +109,19 @@ int row_bytes_read(const json_t *object, const char *name, char **ret_bytes, siz
     return 0;
 }
 
+const char *const row_tiers[] = {"hot", "warm", "cold"};
+
+static const char *tier_read(const json_t *object)
+{
+    const char *name = row_text(object, "tier");
+    for (size_t i = 0; i < ROW_TIERS; i++) {
+        if (strcmp(name, row_tiers[i]) == 0) {
+            return row_tiers[i];
+        }
+    }
+    return NULL;
+}
+
 int row_read(const json_t *object, struct tierkv_row *row)
 {
     const json_t *lock = json_object_get(object, "lock");
@@ -122,6 +135,9 @@ int row_read(const json_t *object, struct tierkv_row *row)
                                .lease = row_number(object, "lease"),
                                .holder = row_number(lock, "lease"),
                                .token = row_number(lock, "token"),
+                               .tier = tier_read(object),
+                               .size = row_number(object, "size"),
+                               .heat = (unsigned)row_number(object, "heat"),
                                .deleted = type != NULL && strcmp(type, "delete") == 0};
     int status = row_bytes_read(object, "key", &row->key, &row->key_len);
     if (status == 0 && row->key == NULL) {

@@ -7,6 +7,10 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+/* The names of the tiers, the fastest first. */
+#define ROW_TIERS 3
+extern const char *const row_tiers[ROW_TIERS];
+
 /* Reads a JSON text, also with whole numbers that jansson refuses: such a number becomes a text. NULL:
  * it is no JSON, or out of memory. */
 json_t *row_json_load(const char *text, size_t n);
