@@ -8,6 +8,7 @@
 #include "api/native/history.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
+#include "api/native/list_leases.h"
 #include "api/native/lock.h"
 #include "api/native/txn.h"
 #include "api/native/watch.h"
@@ -46,6 +47,8 @@ static const struct route rows[] = {
     {ROUTE_AT("/watch"),           .methods = READS,  .rights = RIGHT_WATCH,   .handler = watch_endpoint},
     {ROUTE_BELOW("/history/"),     .methods = READS,  .rights = RIGHT_READ,    .rest_handler = history_endpoint},
     {ROUTE_BELOW("/lock/"),  .methods = "POST, DELETE", .rights = RIGHT_LOCK,  .rest_handler = lock_endpoint},
+    {ROUTE_AT("/lock"),            .methods = READS,  .rights = RIGHT_READ | RIGHT_LOCK, .handler = list_locks_endpoint},
+    {ROUTE_AT("/lease"),           .methods = READS,  .rights = RIGHT_ADMIN,   .handler = list_leases_endpoint, .passes_on = true},
     {ROUTE_AT("/lease"),                              .rights = LEASE_RIGHTS,  .rest_handler = lease_endpoint},
     {ROUTE_BELOW("/lease/"),                          .rights = LEASE_RIGHTS,  .rest_handler = lease_endpoint},
 

@@ -50,13 +50,16 @@ const struct generator native_generators[] = {
     {15, "^(GET|HEAD) /key/^($key|cold/(0|1|2|3)0)?$level~(raw&|meta&)~(revision=@)",
      .headers = "~(accept: application/octet-stream\n)~(if-none-match: '@'\n)"},
     {8, "^(GET|HEAD) /key/$key?$level~(raw&|meta&)^(after=(0|@)&|)wait=$wait", NULL, WAITS, "~(if-none-match: '@'\n)"},
-    {12, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|2|10000)&)~(values=false&)~(delimiter=/&)~(revision=@)"},
+    {12, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|2|10000)&)~(values=false&)~(details&)~(delimiter=/&)~(revision=@)"},
     {6, "GET /key?limit=(1|2)&(prefix=$folder/&values=$flag&~(delimiter=/)|prefix=&values=false|next=$next)"},
     {6, "^(GET|HEAD) /history/$key?$level~(limit=(1|1000)&)~(before=@)"},
     {8, "^(GET|HEAD) $watch", NULL, WAITS},
     {10, "^(GET|HEAD) $watch", NULL, WAITS, "accept: text/event-stream\n~(last-event-id: @\n)"},
     {15, "POST /txn", "{'if':[~(*($if))],'then':[$then~(*($then))],~('else':[*($then)])}", .headers = "$author"},
 
+    {3, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|1000)&)~(details&)~(in=(keys|values)&~(cold&))contains=(a|0|%FF)"},
+    {2, "^(GET|HEAD) /lock?~(prefix=$prefix&)~(level=stale&)~(limit=(1|1000))"},
+    {2, "^(GET|HEAD) /lease?~(next=1&)~(level=stale&)~(limit=(1|1000))"},
     {6, "POST /lease", "{'ttl':'$ttl',^('lease':'$lease'|)}"},
     {5, "(POST|GET|GET|HEAD|DELETE) /lease/$own_lease"},
     {6, "POST /lock/^($lock|$key)", "{('ttl':'$ttl',|'lease':'$own_lease',|)('wait':'$wait',|)"
