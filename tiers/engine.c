@@ -578,17 +578,19 @@ void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve)
 
 void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement)
 {
-    struct tiers_stats stats;
     const struct tiers_options *options = &tiers->options;
-    tiers_stats(tiers, &stats);
+    struct hot_stats in_hot;
+    hot_stats(tiers->hot, &in_hot);
+    struct warm_usage in_warm;
+    warm_usage(tiers->warm, &in_warm);
     *ret_placement = (struct tiers_placement){
-        .hot = {.bytes = stats.hot_bytes,
+        .hot = {.bytes = in_hot.bytes,
                 .budget_bytes = options->hot_bytes,
-                .keys = stats.hot_keys},
-        .warm = {.bytes = stats.warm_used_bytes,
+                .keys = in_hot.user_keys},
+        .warm = {.bytes = in_warm.used_bytes,
                  .budget_bytes = options->warm_bytes,
-                 .keys = stats.warm_keys - stats.cold_keys},
-        .cold = {.bytes = stats.cold_bytes, .keys = stats.cold_keys},
+                 .keys = in_warm.keys - in_warm.system_keys - in_warm.cold_keys},
+        .cold = {.bytes = cold_bytes(tiers->cold), .keys = in_warm.cold_keys},
         .promote_heat_min = atomic_load(&tiers->promote_heat_min),
         .demote_heat_max = atomic_load(&tiers->demote_heat_max),
         .demoting = atomic_load(&tiers->demoting),

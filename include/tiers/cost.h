@@ -103,6 +103,11 @@ struct tiers_cost_measured {
 int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
                        struct tiers_cost_measured *ret_measured);
 
+/* Replaces the hot_curve of a measured input by that of another eviction policy. Any thread.
+ * Returns 0, or TIERS_NOT_FOUND if tiers_curve has no policy of this name. */
+int tiers_cost_measure_policy(struct tiers *tiers, const char *policy,
+                              struct tiers_cost_input *input);
+
 /* Reads "MEMORY,SSD,HDD": three decimal numbers of 0 or more. Returns false if the text is anything
  * else. */
 bool tiers_cost_tiers_parse(const char *text, struct tiers_cost_tiers *ret_tiers);

@@ -147,7 +147,7 @@ void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve);
 struct tiers_placement_tier {
     uint64_t bytes;
     uint64_t budget_bytes; /* 0: limited by the disk only */
-    /* With their value in this tier. Once flushed, keys in hot count in a lower tier too */
+    /* User keys with their value here. Once flushed, keys in hot count in a lower tier too */
     uint64_t keys;
 };
 

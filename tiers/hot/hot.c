@@ -109,10 +109,18 @@ static void shard_own_bytes_set(struct hot_shard *shard, uint64_t own_bytes)
     hot_policy_resize(&shard->policy, shard_room_bytes(shard));
 }
 
+static bool is_user_key(struct hot_entry *entry)
+{
+    const struct tiers_record *record = hot_entry_record(entry);
+
+    return record->space == TIERS_SPACE_USER && !record->tombstone;
+}
+
 static void shard_insert(struct hot_shard *shard, struct hot_entry *entry)
 {
     hot_table_insert(&shard->table, entry);
     shard->bytes += entry->node.size;
+    shard->user_keys += is_user_key(entry);
 }
 
 /* Puts an entry that has left table and policy onto the list `gone`. */
@@ -120,6 +128,7 @@ static void entry_gone(struct hot_shard *shard, struct hot_entry *entry, struct 
 {
     assert(shard->bytes >= entry->node.size);
     shard->bytes -= entry->node.size;
+    shard->user_keys -= is_user_key(entry);
     entry->state = HOT_GONE;
     entry->chain = *gone;
     *gone = entry;
@@ -344,6 +353,7 @@ static void shard_replace(struct hot_shard *shard, struct hot_entry *entry, stru
     }
     hot_table_replace(&shard->table, entry, by);
     shard->bytes += by->node.size;
+    shard->user_keys += is_user_key(by);
     entry_gone(shard, entry, gone);
 }
 
@@ -504,6 +514,7 @@ void hot_stats(struct hot *hot, struct hot_stats *ret_stats)
         shard_lock(shard);
         stats.bytes += shard->bytes;
         stats.keys += shard->table.n;
+        stats.user_keys += shard->user_keys;
         stats.evictions += shard->evictions;
         shard_unlock(shard);
     }

@@ -34,6 +34,7 @@ struct hot_options {
 struct hot_stats {
     uint64_t bytes; /* All memory in use, including dirty records and reserved bytes */
     uint64_t keys;
+    uint64_t user_keys; /* Without system keys and tombstones */
     uint64_t evictions;
 };
 

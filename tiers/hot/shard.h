@@ -28,6 +28,7 @@ struct hot_shard {
     uint64_t bytes;       /* All memory: this struct, buckets, policy and records */
     uint64_t own_bytes;   /* The part of `bytes` that is not records */
     uint64_t clean_bytes; /* The part of `bytes` that the policy may evict */
+    uint64_t user_keys;
     uint64_t evictions;
     uint64_t tickets[HOT_TICKET_STRIPES];
 } __attribute__((aligned(128))); /* Two cache lines: the processor fetches them in pairs */

@@ -94,6 +94,21 @@ static void point_add(struct tiers_cost_curve *curve, double bytes, double share
     curve->n++;
 }
 
+/* `scale` converts bytes of memory to those of the result. */
+static struct tiers_cost_curve curve_of(const struct tiers_curve *curve, const char *policy,
+                                        double scale)
+{
+    const double *hit_rates = curve->policies[policy_row(curve, policy)].hit_rate;
+    struct tiers_cost_curve result = {0};
+
+    for (size_t i = 0; i < TIERS_CURVE_POINTS; i++) {
+        if (curve->points[i].reads > 0) {
+            point_add(&result, (double)curve->points[i].hot_bytes * scale, hit_rates[i]);
+        }
+    }
+    return result;
+}
+
 /* No smaller size is promised more than was measured. */
 static void point_measure(struct tiers_cost_curve *curve, double bytes, double share)
 {
@@ -117,19 +132,10 @@ int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
     }
     struct tiers_cost_measured measured;
     sizes_measure(tiers, &placement, &filled, &measured);
-    filled.hot_curve.n = filled.value_curve.n = 0;
-    size_t row = policy_row(&curve, placement.policy.name);
     double disk_bytes_per_memory_byte =
         filled.memory_bytes > 0 ? filled.data_bytes / filled.memory_bytes : 1;
-    for (size_t i = 0; i < TIERS_CURVE_POINTS; i++) {
-        if (curve.points[i].reads <= 0) {
-            continue;
-        }
-        double bytes = (double)curve.points[i].hot_bytes;
-        point_add(&filled.hot_curve, bytes, curve.policies[row].hit_rate[i]);
-        point_add(&filled.value_curve, bytes * disk_bytes_per_memory_byte,
-                  curve.policies[policy_row(&curve, "lru")].hit_rate[i]);
-    }
+    filled.hot_curve = curve_of(&curve, placement.policy.name, 1);
+    filled.value_curve = curve_of(&curve, "lru", disk_bytes_per_memory_byte);
     const struct tiers_placement_hits *hits = &placement.windows[TIERS_PLACEMENT_WINDOWS - 1];
     uint64_t reads = hits->hot + hits->warm + hits->cold;
     if (placement.cold.keys > 0 && reads >= READS_MIN) {
@@ -139,5 +145,19 @@ int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
     }
     *input = filled;
     *ret_measured = measured;
+    return 0;
+}
+
+int tiers_cost_measure_policy(struct tiers *tiers, const char *policy,
+                              struct tiers_cost_input *input)
+{
+    struct tiers_curve curve;
+
+    tiers_curve(tiers, &curve);
+    if (curve.n_policies == 0 ||
+        strcmp(curve.policies[policy_row(&curve, policy)].name, policy) != 0) {
+        return TIERS_NOT_FOUND;
+    }
+    input->hot_curve = curve_of(&curve, policy, 1);
     return 0;
 }

@@ -35,6 +35,8 @@ static unsigned access_note(struct tiers_reader *reader, const struct query *que
         return 0;
     }
     engine_count(hits, 1);
+    reader_observe(reader, TIERS_OBSERVED_SHARE, query->space, query->key, query->key_len,
+                   reader->tier);
     if (reader->unlisted) {
         engine_count(&reader->tiers->hinted_reads, 1);
     }
@@ -209,15 +211,18 @@ void reader_heat_tell(struct tiers_reader *reader)
     reader->n_heat_hits = 0;
 }
 
-static __attribute__((noinline)) void hot_heat_note(struct tiers_reader *reader, uint64_t hash)
+/* The observer's sample is part of this one, so that the other hits pay nothing for it. */
+static __attribute__((noinline)) void hot_sampled(struct tiers_reader *reader, uint64_t hash,
+                                                  const struct tiers_record *record)
 {
-    reader->sample = reader->sample * 6364136223846793005u + 1442695040888963407u;
-    reader->sample_in = 1 + (unsigned)(reader->sample >> 32) % (2 * HEAT_SAMPLE_MEAN - 1);
+    reader->sample_in = 1 + reader_random_next(&reader->sample) % (2 * HEAT_SAMPLE_MEAN - 1);
     if (reader->n_heat_hits == READER_HEAT_HITS) {
         reader_heat_tell(reader);
     }
     reader->heat_hits[reader->n_heat_hits++] = hash;
     heat_prefetch(reader->tiers->heat, hash);
+    reader_observe(reader, TIERS_OBSERVED_SHARE / HEAT_SAMPLE_MEAN, record->space,
+                   tiers_record_key(record), record->key_len, TIERS_TIER_HOT);
 }
 
 static inline void hot_answered(struct tiers_reader *reader, uint64_t hash,
@@ -230,7 +235,7 @@ static inline void hot_answered(struct tiers_reader *reader, uint64_t hash,
     engine_count(&reader->counters.hits_hot, 1);
     engine_sample(reader->tiers, hash, record->charge, SAMPLE_READ);
     if (__builtin_expect(--reader->sample_in == 0, false)) {
-        hot_heat_note(reader, hash);
+        hot_sampled(reader, hash, record);
     }
 }
 

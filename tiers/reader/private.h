@@ -8,6 +8,7 @@
 #include "engine.h"
 #include "reader/pool.h"
 #include "reader/range.h"
+#include "tiers/observer.h"
 
 struct query {
     enum tiers_space space;
@@ -59,6 +60,11 @@ struct tiers_reader {
     uint64_t heat_hits[READER_HEAT_HITS]; /* Key hashes of selected hits that are not counted yet */
     unsigned residency_turn;
     enum tiers_tier tier; /* The tier that answered last, or had no room */
+    struct {
+        tiers_observer *tell; /* NULL: there is none */
+        void *context;
+        uint64_t random;
+    } observer;
     struct reader_inbox inbox;
     struct operation *operations;
     struct operation *free;
@@ -74,6 +80,28 @@ struct tiers_reader {
      * them. */
     _Alignas(64) struct engine_counters counters;
 };
+
+static inline unsigned reader_random_next(uint64_t *state)
+{
+    *state = *state * 6364136223846793005u + 1442695040888963407u;
+    return (unsigned)(*state >> 32);
+}
+
+static inline bool reader_observer_draw(struct tiers_reader *reader, unsigned one_in)
+{
+    return reader->observer.tell != NULL &&
+           reader_random_next(&reader->observer.random) % one_in == 0;
+}
+
+/* Shows one in `one_in` hits to the observer. */
+static inline void reader_observe(struct tiers_reader *reader, unsigned one_in,
+                                  enum tiers_space space, const void *key, size_t key_len,
+                                  enum tiers_tier tier)
+{
+    if (reader_observer_draw(reader, one_in) && space == TIERS_SPACE_USER) {
+        tiers_reader_observer_tell(reader, &(struct tiers_observed){key, key_len, tier, 1});
+    }
+}
 
 /* ---- reader/lookup.c ---- */
 

@@ -101,8 +101,10 @@ static void key_touch(struct tiers_reader *reader, enum tiers_space space,
     if (status == 0) {
         tiers_record_release(record);
     } else if (status == TIERS_BUSY) {
-        engine_count(
-            access->value != NULL ? &reader->counters.hits_warm : &reader->counters.hits_hot, 1);
+        const bool is_cached = access->value == NULL;
+        engine_count(is_cached ? &reader->counters.hits_hot : &reader->counters.hits_warm, 1);
+        reader_observe(reader, TIERS_OBSERVED_SHARE, space, access->key, access->key_len,
+                       is_cached ? TIERS_TIER_HOT : TIERS_TIER_WARM);
     }
 }
 

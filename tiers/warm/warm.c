@@ -94,6 +94,8 @@ int warm_usage_measure(struct warm *warm, MDB_txn *txn, struct warm_usage *usage
         }
         if (databases[i] == warm->spaces[TIERS_SPACE_USER]) {
             usage->user_leaf_bytes = stat.ms_leaf_pages * warm->page_bytes;
+        } else if (databases[i] == warm->spaces[TIERS_SPACE_SYSTEM]) {
+            usage->system_keys = stat.ms_entries;
         }
         if (databases[i] == warm->meta && usage->long_keys > 0) {
             keys += usage->long_keys;

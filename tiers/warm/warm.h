@@ -61,6 +61,7 @@ struct warm_usage {
     uint64_t map_bytes;          /* file_bytes cannot exceed it */
     uint64_t keys;               /* In both spaces */
     uint64_t long_keys;          /* Those of them above TIERS_KEY_BYTES_MAX */
+    uint64_t system_keys;        /* Those of the others that are in the system space */
     uint64_t cold_keys;          /* Keys with a cold value */
     uint64_t cold_live_bytes;    /* Of the records that these keys point to */
     size_t write_keys_max;       /* See warm/write_limit.h */

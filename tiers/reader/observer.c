@@ -1,0 +1,20 @@
+/* See include/tiers/observer.h. It has random numbers of its own, so that observing changes no
+ * placement. */
+#include "reader/private.h"
+
+void tiers_reader_observe(struct tiers_reader *reader, tiers_observer *observer, void *context)
+{
+    reader->observer.tell = observer;
+    reader->observer.context = context;
+    reader->observer.random = ~reader->sample;
+}
+
+bool tiers_reader_observer_draw(struct tiers_reader *reader)
+{
+    return reader_observer_draw(reader, TIERS_OBSERVED_SHARE);
+}
+
+void tiers_reader_observer_tell(struct tiers_reader *reader, const struct tiers_observed *read)
+{
+    reader->observer.tell(reader->observer.context, read);
+}
