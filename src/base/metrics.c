@@ -15,6 +15,7 @@
 #define BUCKET_FIRST_LOG2 0
 #define BUCKET_LAST_LOG2  24
 #define BUCKETS_N         (BUCKET_LAST_LOG2 - BUCKET_FIRST_LOG2 + 2)
+_Static_assert(BUCKETS_N == METRICS_BUCKETS_N, "a copy has all buckets");
 
 struct cell {
     alignas(64) _Atomic uint64_t counters[METRICS_COUNTERS_N];
@@ -73,6 +74,35 @@ void metrics_observe_many(enum metrics_histogram histogram, uint64_t latency_us,
 void metrics_observe(enum metrics_histogram histogram, uint64_t latency_us)
 {
     metrics_observe_many(histogram, latency_us, 1);
+}
+
+struct metrics_latencies metrics_latencies(enum metrics_histogram histogram)
+{
+    struct metrics_latencies latencies = {0};
+    for (size_t i = 0; i < CELLS_N; i++) {
+        latencies.sum_us += counter_read(&cells[i].sums_us[histogram]);
+        for (size_t bucket = 0; bucket < BUCKETS_N; bucket++) {
+            const uint64_t n = counter_read(&cells[i].buckets[histogram][bucket]);
+            latencies.buckets[bucket] += n;
+            latencies.n += n;
+        }
+    }
+    return latencies;
+}
+
+uint64_t metrics_quantile_us(const struct metrics_latencies *later,
+                             const struct metrics_latencies *earlier, double quantile)
+{
+    double rank = quantile * (double)(later->n - earlier->n);
+    for (size_t bucket = 0; bucket < BUCKETS_N; bucket++) {
+        const double n = (double)(later->buckets[bucket] - earlier->buckets[bucket]);
+        if (n > 0 && rank <= n) {
+            const uint64_t upper_us = UINT64_C(1) << (bucket + BUCKET_FIRST_LOG2);
+            return upper_us - (uint64_t)((double)upper_us / 2 * (1 - rank / n));
+        }
+        rank -= n;
+    }
+    return 0;
 }
 
 /* ----------------------------------------------------------------------------------- exposition */
@@ -157,13 +187,12 @@ static void part_name(char *ret_name, size_t size, const char *name, const char 
 static void histogram_render(struct metrics_text *text, enum metrics_histogram histogram,
                              const char *name, const char *help)
 {
-    uint64_t count = 0, sum_us = 0;
+    const struct metrics_latencies latencies = metrics_latencies(histogram);
+    uint64_t count = 0;
     char label[32], part[256], line[320];
     family_begin(text, name, "histogram", help);
     for (size_t bucket = 0; bucket < BUCKETS_N; bucket++) {
-        for (size_t i = 0; i < CELLS_N; i++) {
-            count += counter_read(&cells[i].buckets[histogram][bucket]);
-        }
+        count += latencies.buckets[bucket];
         if (bucket == BUCKETS_N - 1) {
             snprintf(label, sizeof(label), "le=\"+Inf\"");
         } else {
@@ -173,11 +202,8 @@ static void histogram_render(struct metrics_text *text, enum metrics_histogram h
         part_name(part, sizeof(part), name, "_bucket", label);
         sample_add(text, part, count);
     }
-    for (size_t i = 0; i < CELLS_N; i++) {
-        sum_us += counter_read(&cells[i].sums_us[histogram]);
-    }
     part_name(part, sizeof(part), name, "_sum", "");
-    snprintf(line, sizeof(line), "%s %.6f\n", part, (double)sum_us / 1e6);
+    snprintf(line, sizeof(line), "%s %.6f\n", part, (double)latencies.sum_us / 1e6);
     metrics_text_add(text, line);
     part_name(part, sizeof(part), name, "_count", "");
     sample_add(text, part, count);

@@ -125,6 +125,17 @@ void metrics_observe(enum metrics_histogram histogram, uint64_t latency_us);
 /* Counts one sample `n` times. */
 void metrics_observe_many(enum metrics_histogram histogram, uint64_t latency_us, uint64_t n);
 
+#define METRICS_BUCKETS_N 26
+
+/* A histogram since the start of the process. */
+struct metrics_latencies {
+    uint64_t n, sum_us, buckets[METRICS_BUCKETS_N];
+};
+struct metrics_latencies metrics_latencies(enum metrics_histogram histogram);
+/* Of the samples between two copies, interpolated within a bucket as Prometheus does. 0: there are none. */
+uint64_t metrics_quantile_us(const struct metrics_latencies *later,
+                             const struct metrics_latencies *earlier, double quantile);
+
 /* A text that grows as it is written. Begin with all zeros, and free(text.base) at the end. The
  * text does not end with a NUL. If memory is short, whole lines are missing; `base` may then be
  * NULL. */

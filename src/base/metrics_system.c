@@ -28,6 +28,13 @@ void metrics_disk_set(enum metrics_disk disk, const struct statvfs *fs)
     atomic_store(&size_bytes[disk], fs != NULL ? (uint64_t)fs->f_blocks * fs->f_frsize : 0);
 }
 
+struct metrics_disk_space metrics_disk_space(enum metrics_disk disk)
+{
+    const uint64_t size = atomic_load(&size_bytes[disk]);
+
+    return (struct metrics_disk_space){atomic_load(&free_bytes[disk]), size};
+}
+
 static void disks_render(struct metrics_text *text, const char *family, const char *help,
                          const _Atomic uint64_t bytes[METRICS_DISKS_N])
 {

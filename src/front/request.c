@@ -423,7 +423,7 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
     request->reading = false;
     request->loop->n_waiting--;
     if (request->waits) {
-        if (status == 0) {
+        if (status == 0 && !request->peeks) {
             metrics_observe(latency_of(request->loop), clock_now_us() - request->read_us);
         }
         if (request->loop->trace != NULL) {
@@ -453,7 +453,7 @@ static int read_start(struct request *request, const struct tiers_record **ret_r
     request->read = (struct tiers_read){.done = read_done, .owner = request};
     status = (request->peeks ? tiers_reader_peek : tiers_reader_get)(
         loop->reader, TIERS_SPACE_USER, request->key, request->key_len, &request->read, ret_record);
-    if (timed && status == 0) {
+    if (timed && status == 0 && !request->peeks) {
         metrics_observe_many(latency_of(loop), clock_now_us() - began_us, TIMED_STRIDE);
     }
     if (loop->trace != NULL) {

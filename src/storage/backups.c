@@ -9,11 +9,13 @@
 
 #include "backup/packer.h"
 #include "base/clock.h"
+#include "base/events.h"
 #include "base/log.h"
 #include "tiers/checkpoint.h"
 #include "tiers/tiers.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -213,6 +215,7 @@ static void stream_serve(struct snapshot *snapshot)
                         : error == TIERS_IO              ? "a disk of this node cannot be read"
                                                          : tiers_strerror(error);
     if (error != 0 && error != SINK_LEFT) {
+        events_add("backup", "A backup failed: %s", cause);
         log_warning("backup interrupted", LOG_TEXT("cause", cause));
     }
     pthread_mutex_lock(&backups->mutex);
@@ -222,6 +225,7 @@ static void stream_serve(struct snapshot *snapshot)
         snapshot->complete = true;
         snapshot->stream->phase = STREAM_WRITTEN;
         stream_wake(snapshot->stream);
+        events_add("backup", "A backup of revision %" PRIu64 " was sent", snapshot->head.revision);
         log_info("backup sent", LOG_U64("revision", snapshot->head.revision));
     }
 }

@@ -405,6 +405,25 @@ struct tls_names *tls_names_of(struct tls *tls, SSL *connection)
     return tls != NULL ? context_names_of(connection) : NULL;
 }
 
+int64_t tls_expiry_s(struct tls *tls)
+{
+    int64_t first_s = INT64_MAX;
+
+    if (tls == NULL) {
+        return first_s;
+    }
+    pthread_mutex_lock(&tls->mutex);
+    for (size_t side = 0; side < TLS_SIDES; side++) {
+        for (size_t file = 0; file < FILES_OF_SIDE; file++) {
+            const STACK_OF(X509) *certificates = certificates_in(tls, side, file);
+            const int64_t end_s = certificates != NULL ? expiry_first_s(certificates) : INT64_MAX;
+            first_s = end_s < first_s ? end_s : first_s;
+        }
+    }
+    pthread_mutex_unlock(&tls->mutex);
+    return first_s;
+}
+
 void tls_metrics_render(struct tls *tls, struct metrics_text *text)
 {
     if (tls == NULL) {

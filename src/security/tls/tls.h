@@ -12,6 +12,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define TLS_NODE_SUFFIX ".node.tierkv"
 #define TLS_NAME_BYTES  129 /* With the NUL */
@@ -66,6 +67,8 @@ struct ssl_ctx_st *tls_context(struct tls *tls, enum tls_use use);
 struct tls_names *tls_names_of(struct tls *tls, struct ssl_st *connection);
 /* Whether these are a node's names, and this is one of them. `names` may be NULL. */
 bool tls_names_have_node(const struct tls_names *names, const char *name);
+/* The Unix time at which the first certificate or authority expires. INT64_MAX: there is none. */
+int64_t tls_expiry_s(struct tls *tls);
 /* Adds the times at which certificates and authorities expire. */
 void tls_metrics_render(struct tls *tls, struct metrics_text *text);
 
