@@ -35,11 +35,12 @@ tierkv_module(storage tierkv_backup tierkv_base tierkv_replica tierkv_state tier
 tierkv_module(json tierkv_base PkgConfig::TIERKV_JANSSON)
 tierkv_module(kv tierkv_replica tierkv_watch PkgConfig::TIERKV_XXHASH)
 tierkv_module(checks tierkv_kv ${client_packages} PkgConfig::TIERKV_XXHASH)
+tierkv_module(monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
 tierkv_module(front tierkv_kv tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
 tierkv_module(http tierkv_front tierkv_json PkgConfig::TIERKV_H2O
               PkgConfig::TIERKV_OPENSSL ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON)
 tierkv_module(grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_ZLIB)
-tierkv_module(server tierkv_http tierkv_grpc)
+tierkv_module(server tierkv_monitor tierkv_http tierkv_grpc)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.
 set_source_files_properties(
   http/h2o/answer_fields.c server/patrol.c http/h2o/guard.c http/h2o/guard_body.c http/h2o/guard_expect.c PROPERTIES
@@ -63,7 +64,7 @@ add_custom_command(OUTPUT console_files.c DEPENDS ${own_files} ${library_files} 
                            -DOUTPUT=console_files.c -P ${embed})
 target_sources(tierkv_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_files.c)
 
-tierkv_module(api tierkv_console tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
+tierkv_module(api tierkv_console tierkv_monitor tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
 tierkv_module(node tierkv_dns tierkv_storage tierkv_backup tierkv_base tierkv_replica tierkv_client PkgConfig::TIERKV_JANSSON)
 
 set(allocator)

@@ -19,6 +19,7 @@
 #include "base/service.h"
 #include "base/signals.h"
 #include "checks/checker.h"
+#include "monitor/monitor.h"
 #include "node/addresses.h"
 #include "node/datadir.h"
 #include "node/dns_service.h"
@@ -82,6 +83,7 @@ struct node {
     struct feed *feed; /* From the replica to the server */
     struct dns_service dns;
     struct checker *checker;
+    struct monitor *monitor;
     struct joining joining;
     struct addresses addresses;
     uint32_t connections_max;
@@ -492,6 +494,13 @@ static int http_open(struct node *node)
     return 0;
 }
 
+static int monitor_open(struct node *node)
+{
+    node->monitor = monitor_start(node->replica, node->storage.tiers);
+    return node->monitor != NULL ? 0
+                                 : fail_start("monitor not started", "out of memory or threads");
+}
+
 static int dns_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
@@ -529,7 +538,8 @@ static int node_open(struct node *node)
     memory_share(node);
     if (figures_read(node) != 0 || descriptors_open(node) != 0 || directory_open(node) != 0 ||
         ports_open(node) != 0 || trace_open(node) != 0 || tiers_open_by_settings(node) != 0 ||
-        replica_open(node) != 0 || backups_open_for(node) != 0 || http_open(node) != 0) {
+        replica_open(node) != 0 || backups_open_for(node) != 0 || monitor_open(node) != 0 ||
+        http_open(node) != 0) {
         return -1;
     }
     if (replica_has_wrong_data(node->replica)) {
@@ -565,6 +575,7 @@ static int node_close(struct node *node, bool is_final)
     if (node->http != NULL) {
         http_server_stop(node->http, (uint32_t)node->config.drain_timeout);
     }
+    monitor_stop(node->monitor);
     dns_service_close(&node->dns);
     joining_stop(&node->joining, is_final);
     if (node->replica != NULL) {
@@ -585,6 +596,7 @@ static int node_close(struct node *node, bool is_final)
     }
     addresses_release(&node->addresses);
     node->checker = NULL;
+    node->monitor = NULL;
     node->http = NULL;
     node->feed = NULL;
     node->backups = NULL;

@@ -59,6 +59,7 @@ set(libs_dns tierkv_dns)
 set(libs_http tierkv_api tierkv_server tierkv_replica)
 set(libs_json tierkv_json)
 set(libs_checks tierkv_checks)
+set(libs_monitor tierkv_monitor)
 set(libs_kv tierkv_kv)
 set(libs_api ${libs_http})
 # Its tests talk to small servers on libh2o.

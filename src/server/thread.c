@@ -18,6 +18,7 @@
 #include "http/h2o/linger.h"
 #include "http/h2o/repeated_field.h"
 #include "http/topics.h"
+#include "monitor/top.h"
 #include "security/tls/tls.h"
 #include "server/handshake.h"
 #include "server/patrol.h"
@@ -393,6 +394,7 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
         snprintf(error_text, error_text_size, "reader of the tiers: %s", tiers_strerror(rv));
         goto fail;
     }
+    tiers_reader_observe(loop->reader, top_add, NULL);
     if (server->options.trace != NULL &&
         (loop->trace = access_lane_open(server->options.trace)) == NULL) {
         snprintf(error_text, error_text_size, "access trace: out of memory");
