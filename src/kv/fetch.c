@@ -227,12 +227,23 @@ static size_t least(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* The engine seeks past each folder. Only for a page that is never rebased: the one key that it has of a folder
- * could be too new. */
+/* Such a page cannot be rebased: its one key of a folder could be too new. It is then read again in full. */
+static enum kv_step names_taken(struct kv_call *call)
+{
+    const struct fetch *fetch = &call->fetch;
+
+    if (call->status != 0 || (fetch->at == 0 && fetch->n_pages == 1) ||
+        call->range.position.revision == fetch->revision) {
+        return page_taken(call);
+    }
+    return page_ask(call, FOLDED_KEYS_MAX, call->range.bytes_max, fetch->values, page_taken);
+}
+
+/* Lets the engine seek past each folder. */
 static enum kv_step names_ask(struct kv_call *call, size_t names_max, size_t bytes_max)
 {
     const struct fetch *fetch = &call->fetch;
-    const enum kv_step step = page_ask(call, names_max, bytes_max, fetch->values, page_taken);
+    const enum kv_step step = page_ask(call, names_max, bytes_max, fetch->values, names_taken);
 
     call->range.options.separator = (struct tiers_key){fetch->separator.at, fetch->separator.n};
     call->range.options.prefix_len = fetch->prefix_len;
@@ -256,8 +267,10 @@ static enum kv_step rows_continue(struct kv_call *call)
     size_t n = call->losses > 0 ? PAGE_KEYS_MAX : PAGE_KEYS;
     const size_t bytes = call->losses > 0 ? PAGE_BYTES_MAX : PAGE_BYTES;
     if (fetch->separator.n > 0 && fetch->separator.n <= TIERS_LONG_KEY_BYTES_MAX &&
-        fetch->at == 0 && fetch->n_pages == 0 && fetch->keep > 0) {
-        return names_ask(call, least(n, fetch->keep), least(bytes, enough));
+        fetch->keep > 0 &&
+        ((fetch->at == 0 && fetch->n_pages == 0) || fetch->revision == kv_applied(call))) {
+        return names_ask(call, least(n, fetch->keep - fetch->rows.n),
+                         least(bytes, enough - fetch->bytes));
     }
     if (fetch->separator.n > 0) {
         n = call->losses > 0 ? n : FOLDED_KEYS_MAX;
