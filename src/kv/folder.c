@@ -2,6 +2,7 @@
 #include "kv/folder.h"
 
 #include "kv/call.h"
+#include "tiers/observer.h"
 #include "watch/ranges.h"
 
 #include <string.h>
@@ -124,6 +125,23 @@ static void keys_touch(struct tiers_reader *reader, const struct blob_part *keys
     batch_send(&batch);
 }
 
+/* Shows the observer at most TIERS_OBSERVED_SHARE keys, which stand for their neighbours. */
+static void keys_observe(struct tiers_reader *reader, const struct kv_page *page, uint64_t turn)
+{
+    const uint32_t stride = 1 + (uint32_t)(page->n_keys / TIERS_OBSERVED_SHARE);
+    const char *at = page->keys->parts->bytes;
+
+    for (size_t i = 0; i < page->n_keys; i++) {
+        uint16_t n;
+        memcpy(&n, at, sizeof(n));
+        if ((turn + i) % stride == 0) {
+            tiers_reader_observer_tell(
+                reader, &(struct tiers_observed){at + sizeof(n), n, TIERS_TIER_HOT, stride});
+        }
+        at += sizeof(n) + n;
+    }
+}
+
 void folder_count_shared(struct kv_call *call, const struct kv_page *page,
                          struct folder_sample *sample, uint64_t now_ms)
 {
@@ -133,6 +151,9 @@ void folder_count_shared(struct kv_call *call, const struct kv_page *page,
     if (++sample->n_answers > SAMPLE_FIRST && sample->n_answers % SAMPLE_STRIDE != 0 &&
         now_ms - sample->touched_ms < SAMPLE_PAUSE_MS) {
         tiers_reader_hits_add(call->reader, page->n_keys);
+        if (tiers_reader_observer_draw(call->reader)) {
+            keys_observe(call->reader, page, sample->n_answers);
+        }
         return;
     }
     sample->touched_ms = now_ms;
