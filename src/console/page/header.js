@@ -20,7 +20,10 @@ async function loadMembers(signal) {
   const {members} = await get('members', {}, signal);
   const leader = members.find(member => member.leader);
   if (!leader) return [];
-  return 'lastContactMs' in leader ? members : (await get('members', {node: leader.id}, signal)).members;
+  /** @type {Member[]} */
+  const seen = 'lastContactMs' in leader ? members : (await get('members', {node: leader.id}, signal)).members;
+  // That node may have ceased to lead.
+  return seen.filter(member => 'lastContactMs' in member);
 }
 
 /** Learns who we are, and how the cluster is. @param {AbortSignal} signal */

@@ -91,7 +91,7 @@ function withoutData(error, right) {
   if (!error) return ['loading', h('div.skeleton', null, h('span.unseen', null, 'Loading'), h('i'), h('i'), h('i'))];
   if (!hasStatus(error, 401, 403)) return ['failed', h('div.blank', null, warning(sentence(error.message)))];
   return ['forbidden', h('div.blank', null, icon('lock'),
-    h('p', null, 'Not permitted. This needs the right ', h('code', null, right), '.'))];
+    h('p', null, 'Not permitted. This needs the right ', h('b', null, right), '.'))];
 }
 
 /**

@@ -14,10 +14,16 @@ import {watchersCard} from './watchers.js';
 /** @typedef {import('./store.js').Usage} Usage */
 
 const REFRESH_MS = 5000;
+/** A larger folder is counted only once. */
+const RECOUNT_KEYS_MAX = 10000;
+
+/** @param {Usage} usage */
+const keysIn = usage => TIERS.reduce((sum, tier) => sum + usage[tier].keys, 0);
 
 /** @param {string} prefix @param {AbortSignal} signal */
 function usageCard(prefix, signal) {
   let whole = false;
+  /** @type {Source<Usage>} */
   const source = new Source(signal, async until => {
     /** @type {Usage} */
     const sum = await get('tiers/usage', {prefix}, until);
@@ -30,6 +36,7 @@ function usageCard(prefix, signal) {
       }
       sum.next = page.next;
     }
+    source.everyMs = keysIn(sum) > RECOUNT_KEYS_MAX ? 0 : REFRESH_MS;
     return sum;
   });
   function countAll() {
@@ -37,8 +44,9 @@ function usageCard(prefix, signal) {
     source.reset();
   }
   drafts.addEventListener('published', () => source.refresh(), {signal});
-  return card('usage', 'Where the keys lie', h('span.muted', null, 'on this node'), panel(source, 'read', usage => {
-    const total = TIERS.reduce((sum, tier) => sum + usage[tier].keys, 0);
+  const right = 'read on the whole prefix';
+  return card('usage', 'Where the keys lie', h('span.muted', null, 'on this node'), panel(source, right, usage => {
+    const total = keysIn(usage);
     if (!total) return empty('No keys here. Choose New, or run:', curl(`key/${encode(prefix)}motd`, '-X PUT -d hello'));
     return [
       split(TIERS.map(tier => usage[tier].keys)),

@@ -13,6 +13,7 @@ import {list, rowOf} from './store.js';
 
 const PAGE_NAMES = 200;
 const USAGE_AGE_MS_MAX = 60000;
+const BUSY_MS = 5000;
 
 /** @param {string} name @returns {Name} */
 const folderName = name => ({kind: 'folder', name, href: link('keys', name), order: toBinary(name)});
@@ -99,8 +100,12 @@ export class Folders {
 
   /** A folder that is too large for one request is counted only once. @param {string} prefix */
   async count(prefix) {
-    const usage = await get('tiers/usage', {prefix}).catch(() => this.usage(prefix));
-    this.#counted.set(prefix, {usage, dueMs: usage?.next ? Infinity : Date.now() + USAGE_AGE_MS_MAX});
+    try {
+      const usage = await get('tiers/usage', {prefix});
+      this.#counted.set(prefix, {usage, dueMs: usage.next ? Infinity : Date.now() + USAGE_AGE_MS_MAX});
+    } catch (error) {
+      this.#counted.set(prefix, {dueMs: Date.now() + (hasStatus(error, 503) ? BUSY_MS : USAGE_AGE_MS_MAX)});
+    }
   }
 
   expireCounts() {

@@ -79,10 +79,7 @@ export class ValueCard {
 
   /** @param {Entry} entry */
   #withoutValue(entry) {
-    const create = () => {
-      drafts.set(draftOf(entry, ''));
-      this.#edit();
-    };
+    const create = () => drafts.set(draftOf(entry, ''));
     return h('div.blank', null, drafts.get(entry.key)
       ? [h('p', null, 'Publishing will delete this key.'), h('button', {click: () => drafts.discard(entry)}, 'Keep it')]
       : [h('p', null, 'This key does not exist.'), h('button', {click: create}, icon('plus'), 'Create it')]);
@@ -92,8 +89,8 @@ export class ValueCard {
   #jsonTools(fault) {
     const editor = this.#editor;
     if (fault) return h('button.link', {click: () => editor.focus(fault)}, warning(`Not valid JSON: line ${fault}`));
-    return [success('Valid JSON'),
-      h('button.link', {click: () => editor.rewrite(value => faultyLine(value) ? value : indent(value))}, 'Indent')];
+    const click = () => editor.rewrite(value => faultyLine(value) ? value : indent(value));
+    return [h('button.link', {click}, 'Indent'), success('Valid JSON')];
   }
 
   /** @param {Entry} entry */
@@ -113,6 +110,8 @@ export class ValueCard {
         h('button', {click: () => download(key, value)}, icon('down'), 'Download'),
         h('button', {click: () => upload(entry)}, icon('up'), 'Upload…')), preview(value)];
     }
+    const isBlankNewKey = base === null && value === '';
+    if (isBlankNewKey && !this.#editor.element.isConnected) queueMicrotask(() => this.#editor.focus());
     this.#editor.show({value, base: base ?? value, format, editable});
     return [head(traits, editable ? format === 'JSON' && this.#jsonTools(fault)
       : h('button', {click: () => this.#edit()}, icon('edit'), 'Edit')), this.#editor.element];
