@@ -1,32 +1,36 @@
 /* See cost_query.h. Numbers are plain decimals, so that they need no percent-encoding. */
 #include "api/ops/cost_query.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define NUMBER_BYTES_MAX 32
+#define TIER_BYTES_MAX   0x1p50
 
 struct parameter {
     const char *name;
-    size_t offset; /* In struct tiers_cost_input */
+    size_t offset; /* In struct cost_query */
 };
 
 static const struct parameter parameters[] = {
-    {"memory", offsetof(struct tiers_cost_input, prices.memory)},
-    {"ssd", offsetof(struct tiers_cost_input, prices.ssd)},
-    {"hdd", offsetof(struct tiers_cost_input, prices.hdd)},
-    {"memory_us", offsetof(struct tiers_cost_input, latencies.memory)},
-    {"ssd_us", offsetof(struct tiers_cost_input, latencies.ssd)},
-    {"hdd_us", offsetof(struct tiers_cost_input, latencies.hdd)},
-    {"latency_us", offsetof(struct tiers_cost_input, target_us)},
-    {"quantile", offsetof(struct tiers_cost_input, quantile)},
+    {"memory", offsetof(struct cost_query, input.prices.memory)},
+    {"ssd", offsetof(struct cost_query, input.prices.ssd)},
+    {"hdd", offsetof(struct cost_query, input.prices.hdd)},
+    {"memory_us", offsetof(struct cost_query, input.latencies.memory)},
+    {"ssd_us", offsetof(struct cost_query, input.latencies.ssd)},
+    {"hdd_us", offsetof(struct cost_query, input.latencies.hdd)},
+    {"latency_us", offsetof(struct cost_query, input.target_us)},
+    {"quantile", offsetof(struct cost_query, input.quantile)},
+    {"hot_bytes", offsetof(struct cost_query, hot_bytes)},
+    {"warm_bytes", offsetof(struct cost_query, warm_bytes)},
 };
 
-static double *figure_of(const char *name, size_t n, struct tiers_cost_input *input)
+static double *figure_of(const char *name, size_t n, struct cost_query *query)
 {
     for (size_t i = 0; i < sizeof(parameters) / sizeof(parameters[0]); i++) {
         if (strlen(parameters[i].name) == n && memcmp(parameters[i].name, name, n) == 0) {
-            return (double *)(void *)((char *)input + parameters[i].offset);
+            return (double *)(void *)((char *)query + parameters[i].offset);
         }
     }
     return NULL;
@@ -48,27 +52,45 @@ static bool number_parse(const char *text, size_t n, double *ret_number)
     return end == copy + n;
 }
 
-bool cost_query_parse(const char *text, size_t n, struct tiers_cost_input *input,
-                      const char **ret_error)
+/* A name that is too long is cut, and then matches no policy. */
+static bool policy_parse(const char *text, size_t n, struct cost_query *query)
 {
+    static const char name[] = "policy=";
+    const size_t at = sizeof(name) - 1;
+
+    if (n <= at || memcmp(text, name, at) != 0) {
+        return false;
+    }
+    snprintf(query->policy, sizeof(query->policy), "%.*s", (int)(n - at), text + at);
+    return true;
+}
+
+bool cost_query_parse(const char *text, size_t n, struct cost_query *query, const char **ret_error)
+{
+    const struct tiers_cost_input *input = &query->input;
     const char *end = text + n;
 
     while (text < end) {
         const char *next = memchr(text, '&', (size_t)(end - text));
         const char *stop = next != NULL ? next : end;
         const char *equals = memchr(text, '=', (size_t)(stop - text));
-        double *figure = equals != NULL ? figure_of(text, (size_t)(equals - text), input) : NULL;
+        double *figure = equals != NULL ? figure_of(text, (size_t)(equals - text), query) : NULL;
 
-        if (figure == NULL) {
+        if (figure == NULL && !policy_parse(text, (size_t)(stop - text), query)) {
             *ret_error = "parameters are memory, ssd, hdd (prices per GB and month), memory_us, "
-                         "ssd_us, hdd_us (latencies), latency_us (the target) and quantile";
+                         "ssd_us, hdd_us (latencies), latency_us (the target), quantile, "
+                         "hot_bytes, warm_bytes and policy";
             return false;
         }
-        if (!number_parse(equals + 1, (size_t)(stop - equals - 1), figure)) {
+        if (figure != NULL && !number_parse(equals + 1, (size_t)(stop - equals - 1), figure)) {
             *ret_error = "a parameter must be a decimal number such as 0.08";
             return false;
         }
         text = stop + 1;
+    }
+    if (query->hot_bytes > TIER_BYTES_MAX || query->warm_bytes > TIER_BYTES_MAX) {
+        *ret_error = "hot_bytes and warm_bytes must not exceed 1024 TiB";
+        return false;
     }
     if (input->latencies.memory > input->latencies.ssd ||
         input->latencies.ssd > input->latencies.hdd || input->quantile >= 1) {

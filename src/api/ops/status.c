@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/metrics_system.h"
+#include "base/utf8.h"
 #include "http/respond.h"
 #include "security/tls/tls.h"
 
@@ -49,6 +50,43 @@ static json_t *raft_json(const struct replica_status *status)
     return object;
 }
 
+/* The most serious one that is not among the bits of `excluded`. REPLICA_OBSTACLES_N: there is none. */
+static enum replica_obstacle obstacle_first(const struct replica_status *status, unsigned excluded)
+{
+    enum replica_obstacle obstacle = 0;
+
+    while (obstacle < REPLICA_OBSTACLES_N &&
+           (!replica_is_held_up(status, obstacle) || (excluded >> obstacle & 1) != 0)) {
+        obstacle++;
+    }
+    return obstacle;
+}
+
+static void readiness_add(json_t *object, const struct replica_status *status)
+{
+    const enum replica_obstacle obstacle = obstacle_first(status, 0);
+
+    json_object_set_new(object, "ready", json_boolean(obstacle == REPLICA_OBSTACLES_N));
+    if (obstacle != REPLICA_OBSTACLES_N) {
+        char cause[REPLICA_REFUSAL_BYTES];
+        snprintf(cause, sizeof(cause), "%s", replica_obstacle_cause(status, obstacle));
+        utf8_repair(cause, strlen(cause)); /* It may name a path */
+        json_object_set_new(
+            object, "not_ready",
+            json_pack("{ss ss}", "reason", replica_obstacle_name(obstacle), "message", cause));
+    }
+}
+
+/* NULL: the space is not known. */
+static json_t *disk_json(enum metrics_disk disk)
+{
+    const struct metrics_disk_space space = metrics_disk_space(disk);
+
+    return space.size_bytes == 0 ? NULL
+                                 : json_pack("{sI sI}", "free_bytes", (json_int_t)space.free_bytes,
+                                             "size_bytes", (json_int_t)space.size_bytes);
+}
+
 static json_t *status_json(struct http_server *server)
 {
     struct replica_status status;
@@ -75,6 +113,15 @@ static json_t *status_json(struct http_server *server)
     json_object_set_new(object, "applied_index", json_integer(applied.index));
     json_object_set_new(object, "state_hash", hex(applied.state_hash));
     json_object_set_new(object, "durable_index", json_integer(durable.index));
+    readiness_add(object, &status);
+    json_object_set_new(object, "watchers", json_integer(atomic_load(&server->waiters)));
+    json_object_set_new(object, "disks",
+                        json_pack("{so* so*}", "data", disk_json(METRICS_DISK_DATA), "cold",
+                                  disk_json(METRICS_DISK_COLD)));
+    const int64_t expiry_s = tls_expiry_s(server->options.tls);
+    if (expiry_s != INT64_MAX) {
+        json_object_set_new(object, "certificate_expires_ms", json_integer(expiry_s * 1000));
+    }
     json_object_set_new(object, "raft", raft_json(&status));
     json_object_set_new(object, "tiers", tiers_json(server->options.tiers));
     return object;
@@ -330,12 +377,11 @@ static int readiness(struct http_server *server, h2o_iovec_t query, char ret_ver
         return 400;
     }
     replica_status(server->options.replica, &status);
-    for (enum replica_obstacle obstacle = 0; obstacle < REPLICA_OBSTACLES_N; obstacle++) {
-        if (replica_is_held_up(&status, obstacle) && (excluded >> obstacle & 1) == 0) {
-            snprintf(ret_verdict, VERDICT_BYTES, "%s: %s", replica_obstacle_name(obstacle),
-                     replica_obstacle_cause(&status, obstacle));
-            return 503;
-        }
+    const enum replica_obstacle obstacle = obstacle_first(&status, excluded);
+    if (obstacle != REPLICA_OBSTACLES_N) {
+        snprintf(ret_verdict, VERDICT_BYTES, "%s: %s", replica_obstacle_name(obstacle),
+                 replica_obstacle_cause(&status, obstacle));
+        return 503;
     }
     return 200;
 }

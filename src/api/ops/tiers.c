@@ -3,7 +3,9 @@
 #include "api/ops/tiers.h"
 
 #include "api/ops/cost_query.h"
+#include "base/metrics_system.h"
 #include "http/respond.h"
+#include "monitor/totals.h"
 
 #include "tiers/cost.h"
 
@@ -38,7 +40,34 @@ static json_t *share(uint64_t part, uint64_t whole)
     return json_real(whole > 0 ? (double)part / (double)whole : 0);
 }
 
-static json_t *hits_json(const struct tiers_placement_hits *hits)
+static json_t *read_us_json(const struct totals *totals)
+{
+    static const char *const names[] = {"hot", "warm", "cold"};
+    json_t *object = json_object();
+
+    for (size_t tier = 0; tier <= TIERS_TIER_COLD; tier++) {
+        const uint64_t n = totals->of[TOTAL_TIMED_READS + tier];
+        if (n > 0) {
+            json_object_set_new(object, names[tier], share(totals->of[TOTAL_TIMED_US + tier], n));
+        }
+    }
+    return object;
+}
+
+static json_t *moves_json(const struct totals *growth)
+{
+    json_t *object = json_object();
+
+    json_object_set_new(object, "seconds", json_real((double)growth->of[TOTAL_MS] / 1000));
+    json_object_set_new(object, "flushed_bytes", json_integer(growth->of[TOTAL_FLUSHED_BYTES]));
+    json_object_set_new(object, "admitted_keys", json_integer(growth->of[TOTAL_ADMITTED_KEYS]));
+    json_object_set_new(object, "demoted_bytes", json_integer(growth->of[TOTAL_DEMOTED_BYTES]));
+    json_object_set_new(object, "promoted_bytes", json_integer(growth->of[TOTAL_PROMOTED_BYTES]));
+    json_object_set_new(object, "writes", json_integer(growth->of[TOTAL_WRITES]));
+    return object;
+}
+
+static json_t *hits_json(const struct tiers_placement_hits *hits, const struct totals *totals)
 {
     uint64_t present = hits->hot + hits->warm + hits->cold;
     json_t *object = json_object();
@@ -51,6 +80,7 @@ static json_t *hits_json(const struct tiers_placement_hits *hits)
     json_object_set_new(object, "share_hot", share(hits->hot, present));
     json_object_set_new(object, "share_warm", share(hits->warm, present));
     json_object_set_new(object, "share_cold", share(hits->cold, present));
+    json_object_set_new(object, "read_us", read_us_json(totals));
     return object;
 }
 
@@ -82,20 +112,27 @@ static json_t *rule_json(const struct tiers_placement_rule *rule)
     return object;
 }
 
-static json_t *placement_json(const struct tiers_placement *placement)
+static json_t *placement_json(const struct tiers_placement *placement, const struct totals *totals)
 {
+    const uint64_t disk_bytes = metrics_disk_space(METRICS_DISK_COLD).size_bytes;
     json_t *object = json_object(), *reads = json_object(), *recent = json_array(),
-           *controller = json_object();
+           *moves = json_array(), *controller = json_object(), *cold = tier_json(&placement->cold);
 
     json_object_set_new(object, "hot", tier_json(&placement->hot));
     json_object_set_new(object, "warm", tier_json(&placement->warm));
-    json_object_set_new(object, "cold", tier_json(&placement->cold));
-    for (size_t i = 0; i < TIERS_PLACEMENT_WINDOWS; i++) {
-        json_array_append_new(recent, hits_json(&placement->windows[i]));
+    if (disk_bytes > 0) {
+        json_object_set_new(cold, "disk_bytes", json_integer(disk_bytes));
     }
-    json_object_set_new(reads, "total", hits_json(&placement->total));
+    json_object_set_new(object, "cold", cold);
+    for (size_t i = 0; i < TIERS_PLACEMENT_WINDOWS; i++) {
+        const struct totals growth = totals_growth(totals, placement->windows[i].span_ms);
+        json_array_append_new(recent, hits_json(&placement->windows[i], &growth));
+        json_array_append_new(moves, moves_json(&growth));
+    }
+    json_object_set_new(reads, "total", hits_json(&placement->total, totals));
     json_object_set_new(reads, "recent", recent);
     json_object_set_new(object, "reads", reads);
+    json_object_set_new(object, "moves", moves);
     json_object_set_new(object, "policy", policy_json(&placement->policy));
     json_object_set_new(object, "placement", rule_json(&placement->rule));
     json_object_set_new(controller, "promote_heat_min", json_integer(placement->promote_heat_min));
@@ -135,10 +172,11 @@ static json_t *keep_warm_json(struct tiers *tiers)
 
 void tiers_endpoint(h2o_req_t *req, struct loop *loop)
 {
+    const struct totals totals = totals_now(loop->server->options.tiers);
     struct tiers_placement placement;
 
     tiers_placement(loop->server->options.tiers, &placement);
-    json_t *object = placement_json(&placement);
+    json_t *object = placement_json(&placement, &totals);
     json_object_set_new(object, "keep_warm", keep_warm_json(loop->server->options.tiers));
     send_figures(req, loop, object);
 }
@@ -233,36 +271,64 @@ static json_t *cost_json(const struct tiers_cost_input *input, const struct tier
     return object;
 }
 
+/* Adds the split that the query asks for, if any. False: its policy is unknown. */
+static bool asked_add(json_t *object, struct tiers *tiers, const struct cost_query *asked,
+                      const struct tiers_cost_measured *now)
+{
+    struct tiers_cost_input input = asked->input;
+    struct tiers_cost_split split;
+
+    if (asked->hot_bytes < 0 && asked->warm_bytes < 0 && *asked->policy == '\0') {
+        return true;
+    }
+    if (*asked->policy != '\0' && tiers_cost_measure_policy(tiers, asked->policy, &input) != 0) {
+        return false;
+    }
+    const double hot_bytes = asked->hot_bytes < 0 ? now->hot_bytes : asked->hot_bytes;
+    const double warm_bytes =
+        asked->warm_bytes < 0 ? now->warm_bytes : asked->warm_bytes - input.index_bytes;
+    if (tiers_cost_of(&input, hot_bytes, warm_bytes > 0 ? warm_bytes : 0, &split) == 0) {
+        json_object_set_new(object, "asked", split_json(&input, &split));
+    }
+    return true;
+}
+
 void tiers_cost_endpoint(h2o_req_t *req, struct loop *loop)
 {
     const struct http_server_options *options = &loop->server->options;
-    struct tiers_cost_input input = {.prices = options->tier_prices,
-                                     .latencies = options->tier_latencies};
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    const h2o_iovec_t query = h2o_iovec_init(req->path.base + at, req->path.len - at);
+    struct cost_query asked = {.input = {.prices = options->tier_prices,
+                                         .latencies = options->tier_latencies,
+                                         .target_us = options->tier_latencies.ssd},
+                               .hot_bytes = -1,
+                               .warm_bytes = -1};
     struct tiers_cost_measured measured;
     struct tiers_cost_split now;
     struct tiers_cost cost;
-    const char *error = NULL, *query = "";
-    size_t query_len = 0;
+    const char *error = NULL;
 
-    input.target_us = input.latencies.ssd;
-    if (req->query_at != SIZE_MAX) {
-        query = req->path.base + req->query_at + 1;
-        query_len = req->path.len - req->query_at - 1;
-    }
-    if (!cost_query_parse(query, query_len, &input, &error)) {
+    if (!cost_query_parse(query.base, query.len, &asked, &error)) {
         respond_error(req, loop, 400, "bad_query", error, OUTCOME_NONE);
         return;
     }
-    if (tiers_cost_measure(options->tiers, &input, &measured) != 0) {
+    if (tiers_cost_measure(options->tiers, &asked.input, &measured) != 0) {
         respond_unavailable(req, loop, "no_curve",
                             "no reads were sampled yet, or the setting curve is off", OUTCOME_NONE);
         return;
     }
-    if (tiers_cost(&input, &cost) != 0 ||
-        tiers_cost_of(&input, measured.hot_bytes, measured.warm_bytes, &now) != 0) {
+    if (tiers_cost(&asked.input, &cost) != 0 ||
+        tiers_cost_of(&asked.input, measured.hot_bytes, measured.warm_bytes, &now) != 0) {
         respond_error(req, loop, 400, "bad_query", "a price or a latency is out of range",
                       OUTCOME_NONE);
         return;
     }
-    send_figures(req, loop, cost_json(&input, &cost, &now));
+    json_t *object = cost_json(&asked.input, &cost, &now);
+    if (!asked_add(object, options->tiers, &asked, &measured)) {
+        json_decref(object);
+        respond_error(req, loop, 400, "bad_query", "policy must be one of those in /tiers/curve",
+                      OUTCOME_NONE);
+        return;
+    }
+    send_figures(req, loop, object);
 }

@@ -1,0 +1,90 @@
+/* See timeline.h. */
+#include "api/ops/timeline.h"
+
+#include "base/events.h"
+#include "http/parameters.h"
+#include "http/respond.h"
+#include "monitor/monitor.h"
+#include "monitor/series.h"
+
+/* Members that were removed since have no name, and are left out. */
+static json_t *lag_json(const struct series_step *step, const struct replica_status *status)
+{
+    json_t *object = json_object();
+
+    for (size_t i = 0; i < step->n_peers; i++) {
+        const struct replica_member *member = monitor_member(status, step->peer_ids[i]);
+        if (member != NULL) {
+            json_object_set_new(object, member->name, json_integer(step->peer_lags[i]));
+        }
+    }
+    return object;
+}
+
+static json_t *step_json(const struct series_step *step, const struct replica_status *status)
+{
+    json_t *object = json_object();
+
+    json_object_set_new(object, "time_ms", json_integer(step->time_ms));
+    json_object_set_new(object, "hot", json_real(step->reads[TIERS_TIER_HOT]));
+    json_object_set_new(object, "warm", json_real(step->reads[TIERS_TIER_WARM]));
+    json_object_set_new(object, "cold", json_real(step->reads[TIERS_TIER_COLD]));
+    json_object_set_new(object, "writes", json_real(step->writes));
+    if (step->write_p50_us > 0) {
+        json_object_set_new(object, "write_p50_us", json_integer(step->write_p50_us));
+        json_object_set_new(object, "write_p99_us", json_integer(step->write_p99_us));
+    }
+    json_object_set_new(object, "lag", lag_json(step, status));
+    return object;
+}
+
+static json_t *series_json(const struct replica *replica, uint64_t after_ms)
+{
+    struct replica_status status;
+    json_t *steps = json_array();
+
+    replica_status(replica, &status);
+    for (struct series_step step; series_next(after_ms, &step); after_ms = step.time_ms) {
+        json_array_append_new(steps, step_json(&step, &status));
+    }
+    return json_pack("{si so}", "step_ms", SERIES_STEP_MS, "steps", steps);
+}
+
+static json_t *events_json(void)
+{
+    struct event events[EVENTS_MAX];
+    const size_t n = events_copy(events);
+    json_t *array = json_array();
+
+    for (const struct event *event = events; event < events + n; event++) {
+        json_array_append_new(array, json_pack("{sI ss ss}", "time_ms", (json_int_t)event->time_ms,
+                                               "type", event->type, "message", event->message));
+    }
+    return json_pack("{so}", "events", array);
+}
+
+void status_series_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    static const struct parameter after = {.name = "after",
+                                           .kind = PARAMETER_NUMBER,
+                                           .max = INT64_MAX,
+                                           .allowed = "a Unix time in milliseconds"};
+    static const struct parameter_list parameters = {"after and node", &after, 1};
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    const h2o_iovec_t query = h2o_iovec_init(req->path.base + at, req->path.len - at);
+    char error[URI_ERROR_BYTES];
+    uint64_t after_ms = 0;
+
+    if (!parameters_parse(&parameters, query.base, query.len, &after_ms, sizeof(after_ms), NULL,
+                          error)) {
+        respond_error(req, loop, 400, "invalid_query", error, OUTCOME_NONE);
+        return;
+    }
+    respond_object(req, loop, series_json(loop->server->options.replica, after_ms),
+                   JSON_COMPACT | JSON_REAL_PRECISION(6));
+}
+
+void status_events_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    respond_object(req, loop, events_json(), JSON_COMPACT);
+}

@@ -1,0 +1,76 @@
+/* See top.h. */
+#include "api/ops/top.h"
+
+#include "base/clock.h"
+#include "base/utf8.h"
+#include "common/base64.h"
+#include "front/caller.h"
+#include "http/caller.h"
+#include "http/respond.h"
+#include "monitor/top.h"
+#include "watch/ranges.h"
+
+#include <stdlib.h>
+
+#define ROWS_MAX 50
+
+/* The figures of a prefix tell of all its keys, so the caller needs the right on all of them. */
+static bool is_readable(struct loop *loop, const struct caller *caller, const struct top_row *row)
+{
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
+    struct scope scope = scope_key(row->name, row->name_len);
+
+    if (row->is_prefix) {
+        const size_t end_len = range_prefix_end(row->name, row->name_len, end);
+        scope = scope_keys(row->name, row->name_len, end, end_len);
+    }
+    return caller_has(loop, caller, RIGHT_READ, scope);
+}
+
+static json_t *row_json(const struct top_row *row, double seconds)
+{
+    char base64[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX)];
+    const bool is_text = utf8_prefix(row->name, row->name_len) == row->name_len;
+    json_t *name = is_text ? json_stringn(row->name, row->name_len)
+                           : json_stringn(base64, base64_encode(base64, row->name, row->name_len));
+
+    return json_pack("{so sf sf sf sf}", is_text ? "key" : "key_base64", name, "reads",
+                     (double)row->reads / seconds, "hot",
+                     (double)row->reads_by_tier[TIERS_TIER_HOT] / seconds, "warm",
+                     (double)row->reads_by_tier[TIERS_TIER_WARM] / seconds, "cold",
+                     (double)row->reads_by_tier[TIERS_TIER_COLD] / seconds);
+}
+
+static json_t *top_json(struct loop *loop, const struct caller *caller, enum top_by by)
+{
+    struct top_list *list = top_list(by);
+
+    if (list == NULL) {
+        return NULL;
+    }
+    const double seconds = (double)(clock_now_ms() - list->since_ms + 1) / 1000;
+    json_t *rows = json_array();
+    for (size_t i = 0; i < list->n && json_array_size(rows) < ROWS_MAX; i++) {
+        if (is_readable(loop, caller, &list->rows[i])) {
+            json_array_append_new(rows, row_json(&list->rows[i], seconds));
+        }
+    }
+    free(list);
+    return json_pack("{sf so}", "seconds", seconds, "top", rows);
+}
+
+void tiers_top_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    const h2o_iovec_t query = h2o_iovec_init(req->path.base + at, req->path.len - at);
+    const bool by_prefix = h2o_memis(query.base, query.len, H2O_STRLIT("by=prefix"));
+
+    if (!by_prefix && query.len > 0 && !h2o_memis(query.base, query.len, H2O_STRLIT("by=key"))) {
+        respond_error(req, loop, 400, "invalid_query",
+                      "/tiers/top takes the parameter by, which is key or prefix", OUTCOME_NONE);
+        return;
+    }
+    respond_object(req, loop,
+                   top_json(loop, caller_of(req), by_prefix ? TOP_BY_PREFIX : TOP_BY_KEY),
+                   JSON_COMPACT | JSON_REAL_PRECISION(6));
+}
