@@ -17,6 +17,8 @@
 #include "api/ops/members.h"
 #include "api/ops/status.h"
 #include "api/ops/tiers.h"
+#include "api/ops/timeline.h"
+#include "api/ops/top.h"
 #include "http/api.h"
 #include "http/preferences.h"
 #include "http/respond.h"
@@ -56,11 +58,14 @@ static const struct route rows[] = {
     {ROUTE_AT("/readyz"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = readyz_endpoint},
     {ROUTE_AT("/leader"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = leader_endpoint},
     {ROUTE_AT("/status"),          .methods = READS,  .rights = RIGHT_MONITOR, .handler = status_endpoint},
+    {ROUTE_AT("/status/series"),   .methods = READS,  .rights = RIGHT_MONITOR, .handler = status_series_endpoint},
+    {ROUTE_AT("/status/events"),   .methods = READS,  .rights = RIGHT_MONITOR, .handler = status_events_endpoint},
     {ROUTE_AT("/metrics"),         .methods = READS,  .rights = RIGHT_MONITOR, .handler = metrics_endpoint},
     {ROUTE_AT("/members"),         .methods = READS,  .rights = RIGHT_MONITOR, .handler = members_endpoint},
     {ROUTE_AT("/tiers"),           .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_endpoint},
     {ROUTE_AT("/tiers/curve"),     .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_curve_endpoint},
     {ROUTE_AT("/tiers/cost"),      .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_cost_endpoint},
+    {ROUTE_AT("/tiers/top"),       .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_top_endpoint},
     {ROUTE_AT("/join"),            .methods = "POST", .rights = RIGHT_JOIN,    .handler = join_endpoint},
     {ROUTE_AT("/observers"),       .methods = "POST", .rights = RIGHT_JOIN,    .handler = observers_endpoint},
     {ROUTE_AT("/leave"),           .methods = "POST", .rights = RIGHT_JOIN,    .handler = leave_endpoint},

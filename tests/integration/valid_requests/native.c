@@ -67,7 +67,9 @@ const struct generator native_generators[] = {
     {3, "DELETE /lock/$lock?lease=$own_lease"},
 
     {3, "^(GET|HEAD) /(livez|readyz|readyz?exclude=no_space|leader|status|metrics|members|tiers|tiers/curve)"},
-    {1, "GET /tiers/cost?~(latency_us=(1|50|9000)&)~(quantile=0.99&)~(memory=4&ssd=0.1&hdd=0.02&)"
+    {1, "GET /(status/events|status/series~(?after=(0|1800000000000))|tiers/top~(?by=(key|prefix)))"},
+    {1, "GET /tiers/cost?~(hot_bytes=4194304&)~(warm_bytes=0&)~(policy=arc&)"
+        "~(latency_us=(1|50|9000)&)~(quantile=0.99&)~(memory=4&ssd=0.1&hdd=0.02&)"
         "~(memory_us=1&ssd_us=90&hdd_us=7000)"},
     {1, "GET /backup?~(level=(stale|consistent)&)~(id=(1|2)&~(part=(0|1|9)))"},
     {1, "POST /(join|observers|leave|members/spare/replace?~(force=true))", "$member", WAITS},
