@@ -149,6 +149,8 @@ json_t *replay_report_json(const struct replay_report *report)
         {"threads", json_integer((json_int_t)options->threads)},
         {"in_flight", json_integer((json_int_t)options->in_flight)},
         {"speed", json_real(options->speed)},
+        {"rate", json_real(options->rate)},
+        {"prefix", json_string(options->prefix)},
         {"intervals", figure_intervals_json(report->figures)},
         {"series", json_of_series(&report->series)},
         {"tier_latency", json_of_tier_latency(report)},

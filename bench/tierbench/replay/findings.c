@@ -36,8 +36,9 @@ static void tell_failures(const struct replay_report *report, json_t *findings)
         results_say(findings, "No answer came in the measured time: %s still waited at its end.",
                     text_count(counts->unfinished, "request").text);
     }
-    /* With --speed, a silence without errors may be a pause of the trace. */
-    if ((errors > 0 || options->speed == 0) && report->silence_seconds >= SILENCE_SECONDS_TOLD) {
+    /* With --speed or --rate, a silence without errors may be a pause of the load. */
+    if ((errors > 0 || (options->speed == 0 && options->rate == 0)) &&
+        report->silence_seconds >= SILENCE_SECONDS_TOLD) {
         results_say(findings,
                     "No request succeeded for %.1f s in a row. The rates include this outage.",
                     report->silence_seconds);
@@ -118,6 +119,12 @@ json_t *replay_report_notes(const struct replay_report *report)
     ranking_explain(notes, options->rounds, report->same_requests);
     if (options->rounds > 1) {
         results_say(notes, "Each round finds the cluster as the round before left it.");
+    }
+    if (options->rate > 0) {
+        results_say(notes,
+                    "--rate limited the load to %g requests a second. A latency counts from the "
+                    "planned time of its request.",
+                    options->rate);
     }
     if (options->speed > 0) {
         results_say(notes,

@@ -59,6 +59,15 @@ static int split_addresses(struct replay_options *options)
     return options->n_addresses > 0 ? 0 : options_refuse("http", "", "give the address of a node");
 }
 
+/* It must need no escape in a URL. */
+static bool is_prefix(const char *text)
+{
+    const size_t n =
+        strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_-");
+
+    return text[n] == '\0' && n <= REPLAY_PREFIX_BYTES_MAX;
+}
+
 static int derive_fields(struct replay_options *options)
 {
     static const char *const levels[] = {"default", "consistent", "stale", NULL};
@@ -67,6 +76,14 @@ static int derive_fields(struct replay_options *options)
     int format = level < 0 ? -1 : options_choose("format", options->format, formats);
 
     if (format < 0) {
+        return -1;
+    }
+    if (!is_prefix(options->prefix)) {
+        return options_refuse("prefix", options->prefix,
+                              "give at most 64 letters, digits, /, _ and -");
+    }
+    if (options->rate > 0 && options->speed > 0) {
+        fprintf(stderr, "tierbench: --rate and --speed both set the pace; give one of them\n");
         return -1;
     }
     options->level_kind = (enum replay_level)level;

@@ -6,7 +6,8 @@
 #include "tierbench/load/source.h"
 #include "tierbench/replay/h2_client.h"
 
-#define REPLAY_TARGETS_MAX 16
+#define REPLAY_TARGETS_MAX      16
+#define REPLAY_PREFIX_BYTES_MAX 64
 
 /* X(type, field, default, minimum, maximum, help), in addition to those in source.h. */
 #define REPLAY_OPTIONS(X)                                                                          \
@@ -21,6 +22,8 @@
       "Measurements, with the seeds --seed, --seed + 1, ... Each loads and warms up anew.")        \
     X(real, speed, "0", 0, 1e9,                                                                    \
       "Follows the trace's clock this many times as fast; 0 is as fast as possible.")              \
+    X(real, rate, "0", 0, 1e9, "Requests a second, at even intervals; 0 is as fast as possible.")  \
+    X(text, prefix, "", 0, 0, "Begins the name of each key, such as bench/.")                      \
     X(real, interval, "1", 0.01, 86400, "Seconds between samples; doubles if there are too many.") \
     X(real, timeout, "10", 0.1, 3600, "Seconds without an answer until a connection is closed.")   \
     X(text, format, "table", 0, 0, "Form of the report: table or json.")                           \

@@ -7,7 +7,7 @@
  * If a connection breaks, or brings no answer during --timeout, its calls fail. The next call opens
  * it again. While loading, a call is repeated until the answer is 200, or loading.h gives up.
  *
- * With --speed a request waits for its time, and its latency counts from then. So a slow cluster
+ * With --speed or --rate a request waits for its time, and its latency counts from then. So a slow cluster
  * cannot hide its delays by holding back the next requests.
  */
 #include "tierbench/replay/worker.h"
@@ -32,7 +32,7 @@
 #define POLL_TIMEOUT_MS 20
 #define REST_MS         20 /* Pause after a node refused or was out of reach */
 #define REDIRECTS_MAX   8
-#define PATH_BYTES      80
+#define PATH_BYTES      (80 + REPLAY_PREFIX_BYTES_MAX)
 
 struct target {
     char address[H2_ADDRESS_BYTES];
@@ -301,7 +301,7 @@ static void begin_call(struct call *call, uint64_t number, char op)
     char key[WORKLOAD_KEY_BYTES + 1];
 
     workload_key(number, key);
-    snprintf(call->path, sizeof(call->path), "/key/%s%s", key,
+    snprintf(call->path, sizeof(call->path), "/key/%s%s%s", worker->replay->options->prefix, key,
              op == 'r' ? queries[worker->replay->options->level_kind] : "");
     call->number = number;
     call->op = op;
@@ -347,8 +347,11 @@ static bool request_due(struct replay_worker *worker)
         worker->holds = next_request(worker, &worker->held);
         worker->exhausted = !worker->holds;
         if (worker->holds && worker->paced) {
+            const double rate = replay->options->rate;
             worker->due_ns =
-                pace_due_ns(replay->began_ns, worker->held.time_us, replay->options->speed);
+                rate > 0
+                    ? pace_due_ns(replay->began_ns, (worker->cursor.next - 1) * 1000000, rate)
+                    : pace_due_ns(replay->began_ns, worker->held.time_us, replay->options->speed);
         }
     }
     return worker->holds && (!worker->paced || worker->due_ns <= clock_now_ns());
@@ -465,7 +468,7 @@ struct replay_worker *replay_worker_start(struct replay *replay, uint64_t number
     }
     worker->replay = replay;
     worker->loads = atomic_load(&replay->phase) == REPLAY_LOAD;
-    worker->paced = !worker->loads && options->speed > 0;
+    worker->paced = !worker->loads && (options->speed > 0 || options->rate > 0);
     worker->leader = REPLAY_TARGETS_MAX;
     worker->next_target = number;
     replay_loading_advance(&worker->loading);
