@@ -204,11 +204,11 @@ struct monitor *monitor_start(const struct replica *replica, struct tiers *tiers
     pthread_mutex_init(&monitor->mutex, NULL);
     clock_condition_init(&monitor->stopped);
     const struct totals totals = totals_now(tiers);
-    totals_keep(&totals);
     top_reset(totals.of[TOTAL_MS]);
     step_begin(monitor, &totals, metrics_latencies(METRIC_WRITE_LATENCY));
     events_add("start", "Version " TIERKV_VERSION " started at revision %" PRIu64,
                totals.of[TOTAL_WRITES]);
+    look(monitor);
     if (pthread_create(&monitor->thread, NULL, monitor_run, monitor) != 0) {
         monitor_free(monitor);
         return NULL;

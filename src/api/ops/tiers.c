@@ -114,6 +114,7 @@ static json_t *rule_json(const struct tiers_placement_rule *rule)
 
 static json_t *placement_json(const struct tiers_placement *placement, const struct totals *totals)
 {
+    static const uint64_t windows_ms[TIERS_PLACEMENT_WINDOWS] = {10000, 60000, 300000};
     const uint64_t disk_bytes = metrics_disk_space(METRICS_DISK_COLD).size_bytes;
     json_t *object = json_object(), *reads = json_object(), *recent = json_array(),
            *moves = json_array(), *controller = json_object(), *cold = tier_json(&placement->cold);
@@ -125,7 +126,7 @@ static json_t *placement_json(const struct tiers_placement *placement, const str
     }
     json_object_set_new(object, "cold", cold);
     for (size_t i = 0; i < TIERS_PLACEMENT_WINDOWS; i++) {
-        const struct totals growth = totals_growth(totals, placement->windows[i].span_ms);
+        const struct totals growth = totals_growth(totals, windows_ms[i]);
         json_array_append_new(recent, hits_json(&placement->windows[i], &growth));
         json_array_append_new(moves, moves_json(&growth));
     }
