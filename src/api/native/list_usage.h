@@ -1,0 +1,9 @@
+/* GET /tiers/usage: in which tiers this node keeps the keys of a prefix. */
+#ifndef TIERKV_API_NATIVE_LIST_USAGE_H
+#define TIERKV_API_NATIVE_LIST_USAGE_H
+
+#include "front/loop.h"
+
+void list_usage_endpoint(h2o_req_t *req, struct loop *loop);
+
+#endif
