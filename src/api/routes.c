@@ -9,6 +9,7 @@
 #include "api/native/keys.h"
 #include "api/native/lease.h"
 #include "api/native/list_leases.h"
+#include "api/native/list_usage.h"
 #include "api/native/lock.h"
 #include "api/native/txn.h"
 #include "api/native/watch.h"
@@ -66,6 +67,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/tiers/curve"),     .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_curve_endpoint},
     {ROUTE_AT("/tiers/cost"),      .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_cost_endpoint},
     {ROUTE_AT("/tiers/top"),       .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_top_endpoint},
+    {ROUTE_AT("/tiers/usage"),     .methods = READS,  .rights = RIGHT_READ,    .handler = list_usage_endpoint},
     {ROUTE_AT("/join"),            .methods = "POST", .rights = RIGHT_JOIN,    .handler = join_endpoint},
     {ROUTE_AT("/observers"),       .methods = "POST", .rights = RIGHT_JOIN,    .handler = observers_endpoint},
     {ROUTE_AT("/leave"),           .methods = "POST", .rights = RIGHT_JOIN,    .handler = leave_endpoint},

@@ -68,6 +68,7 @@ const struct generator native_generators[] = {
 
     {3, "^(GET|HEAD) /(livez|readyz|readyz?exclude=no_space|leader|status|metrics|members|tiers|tiers/curve)"},
     {1, "GET /(status/events|status/series~(?after=(0|1800000000000))|tiers/top~(?by=(key|prefix)))"},
+    {2, "^(GET|HEAD) /tiers/usage?prefix=$prefix"},
     {1, "GET /tiers/cost?~(hot_bytes=4194304&)~(warm_bytes=0&)~(policy=arc&)"
         "~(latency_us=(1|50|9000)&)~(quantile=0.99&)~(memory=4&ssd=0.1&hdd=0.02&)"
         "~(memory_us=1&ssd_us=90&hdd_us=7000)"},
