@@ -12,7 +12,7 @@ ROOT_TOKEN = "the-token-of-root-in-the-browser-tests"
 Result = TypeVar("Result")
 
 
-def wait(probe: Callable[[], Result | None], describe: Callable[[], str] = lambda: "") -> Result:
+def wait(probe: Callable[[], Result], describe: Callable[[], str] = lambda: "") -> Result:
     """Returns the first result of `probe` that is true."""
     started = time.monotonic()
     while not (result := probe()):

@@ -5,6 +5,7 @@ import sys
 import tempfile
 import unittest
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Any, Sequence
 
@@ -87,7 +88,7 @@ class ConsoleCase(unittest.TestCase):
         return f"for {wanted}\n{self.texts('body')}\n{self.browser.seen('Runtime.exceptionThrown')}"
 
     def until(self, expression: str) -> Any:
-        return wait(lambda: self.browser.evaluate(expression), lambda: self.describe(expression))
+        return wait(partial(self.browser.evaluate, expression), lambda: self.describe(expression))
 
     def see(self, text: str, within: str = "body") -> None:
         wait(lambda: any(text in shown for shown in self.texts(within)), lambda: self.describe(text))

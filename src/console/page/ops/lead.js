@@ -1,0 +1,24 @@
+// What Overview, Cluster and Access share: their stylesheet, and the sentence at their top.
+import {h, stylesheet, update} from '../dom.js';
+
+/** @typedef {import('../dom.js').Child} Child */
+
+await stylesheet('ops/ops.css');
+
+/**
+ * States the finding of a source, or only the title while there is none.
+ * @template Data
+ * @param {string} title @param {import('../panel.js').Source<Data>} source
+ * @param {(data: Data) => Child} finding @param {Child[]} tools
+ */
+export function lead(title, source, finding, ...tools) {
+  const text = h('div.finding');
+  source.subscribe(() => {
+    text.dataset.state = source.error && source.data ? 'stale' : '';
+    update(text, source.data ? finding(source.data) : h('h1', null, title));
+  });
+  return h('div.lead', null, text, h('div.tools', null, tools));
+}
+
+/** A button in a row of a table. @param {string} verb @param {string} name of the row @param {() => unknown} click */
+export const rowAction = (verb, name, click) => h('button.link', {'aria-label': `${verb} ${name}`, click}, `${verb}…`);

@@ -1,0 +1,87 @@
+// Users and their API tokens.
+import {dialog} from '../dialog.js';
+import {h} from '../dom.js';
+import {plural} from '../format.js';
+import {empty} from '../panel.js';
+import {session} from '../session.js';
+import {command, labeled, table, visible, warning} from '../widgets.js';
+import {rowAction} from './lead.js';
+import {change, checkboxes, nameField, pathOf, remove, save, tags} from './rights.js';
+
+/**
+ * @typedef {{name: string, roles: string[], password: boolean, tokens: {id: string, label?: string}[]}} User
+ * @typedef {import('../access.js').Access} Access
+ */
+
+const DROP_PASSWORD = 'Remove the password';
+
+/** @param {Access} access @param {User} [user] */
+export const editUser = ({roles, enabled}, user) => dialog(user ? 'Edit user' : 'Add a user', [
+  nameField(user),
+  labeled(user?.password ? 'Password (leave empty to keep it)' : 'Password (optional)',
+    h('input', {name: 'password', type: 'password', autocomplete: 'new-password'})),
+  user?.password && checkboxes('drop', [DROP_PASSWORD], []),
+  h('fieldset', null, h('legend', null, 'Roles'), checkboxes('role', roles.map(({name}) => name), user?.roles ?? [])),
+  !enabled && warning('The first administrator turns on the checks for all clients. Give that user a password.'),
+], {
+  action: 'Save',
+  submit(fields) {
+    const chosen = fields.getAll('role');
+    const password = fields.has('drop') ? null : fields.get('password') || undefined;
+    const isAdmin = roles.some(({name, allow}) => chosen.includes(name) && allow.includes('admin'));
+    const canSignIn = (password === undefined ? user?.password : password) || user?.tokens.length;
+    if (!enabled && isAdmin && !canSignIn && session.identity?.by === 'none') {
+      throw new Error('this administrator needs a password or a token, or you would be locked out');
+    }
+    return save('users', user, fields, {roles: chosen, password});
+  },
+});
+
+/** @param {Access} access */
+export function addToken({users}) {
+  if (!users.length) return dialog('Create a token', h('p', null, 'A token belongs to a user. Add a user first.'));
+  return dialog('Create a token', [
+    labeled('User', h('select', {name: 'user', required: true},
+      h('option', {value: ''}, 'Choose…'), users.map(({name}) => h('option', {value: name}, name)))),
+    labeled('Label (optional)', h('input', {name: 'label', autocomplete: 'off'})),
+  ], {
+    action: 'Create',
+    async submit(fields) {
+      const path = `${pathOf('users', String(fields.get('user')))}/tokens`;
+      const {token} = await change('Created a token', 'POST', path, {body: {label: fields.get('label') || undefined}});
+      await dialog('The new token', [command(token), warning('Copy it now. It is shown only once.')]);
+    },
+  });
+}
+
+/** @param {Access} access @param {(name: string) => boolean} matches @param {() => unknown} changed */
+export function userTable(access, matches, changed) {
+  if (!access.users.length) return empty('There are no users.', 'tierkv user add root --role root');
+  const users = access.users.filter(({name}) => matches(name));
+  return table(['Name', 'Roles', 'Signs in with', '~Actions'], users.map(user => {
+    const {name, password, tokens} = user;
+    const ways = [password && 'password', tokens.length && plural(tokens.length, 'token')].filter(Boolean);
+    return [
+      [h('b', null, visible(name)), name === session.identity?.user && h('span.muted', null, ' (you)')],
+      tags(user.roles),
+      ways.join(', ') || h('span.muted', null, name === 'anonymous' ? 'applies to everybody' : 'certificate only'),
+      [rowAction('Edit', name, () => editUser(access, user).then(changed)),
+        rowAction('Delete', name, () => remove('user', name, 'The user\'s tokens, sessions and watches end at once.',
+          () => pathOf('users', name)).then(changed))],
+    ];
+  }), users.map(({name}) => name));
+}
+
+/** @param {Access} access @param {(name: string) => boolean} matches @param {() => unknown} changed */
+export function tokenTable({users}, matches, changed) {
+  const all = users.flatMap(({name, tokens}) => tokens.map(token => ({name, label: '', ...token})));
+  if (!all.length) return empty('There are no API tokens.', 'tierkv user token NAME');
+  const tokens = all.filter(({name, label}) => matches(name) || matches(label));
+  return table(['User', 'Label', 'ID', '~Actions'], tokens.map(({name, label, id}) => [
+    visible(name),
+    visible(label),
+    h('code', null, id),
+    rowAction('Delete', label || id, () => remove('token', `${name}: ${label || id}`,
+      'Clients that use it are refused at once.', () => `${pathOf('users', name)}/tokens/${id}`).then(changed)),
+  ]), tokens.map(({id}) => id));
+}
