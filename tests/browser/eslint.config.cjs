@@ -2,7 +2,7 @@
 module.exports = [require('@eslint/js').configs.recommended, {
   rules: {
     'eqeqeq': 'error',
-    'indent': ['error', 2, {flatTernaryExpressions: true}],
+    'indent': ['error', 2, {ignoredNodes: ['ConditionalExpression']}],
     'max-len': ['error', 120],
     'no-console': 'error',
     'no-restricted-syntax': ['error', {
