@@ -11,7 +11,7 @@ static bool read_by(query_parser parse, h2o_req_t *req, struct loop *loop,
 {
     char error_text[URI_ERROR_BYTES];
 
-    *ret_query = (struct uri_query){.level = URI_LEVEL_DEFAULT};
+    *ret_query = (struct uri_query){.level = URI_LEVEL_DEFAULT, .values = true};
     if (req->query_at == SIZE_MAX ||
         parse(req->path.base + req->query_at + 1, req->path.len - req->query_at - 1, ret_query,
               error_text)) {
@@ -45,4 +45,9 @@ bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_que
 bool query_read_post(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
     return read_by(uri_post_query_parse, req, loop, ret_query);
+}
+
+bool query_read_txn(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
+{
+    return read_by(uri_txn_query_parse, req, loop, ret_query);
 }

@@ -11,6 +11,8 @@ bool query_read(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
 bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
 /* The same for POST /key. */
 bool query_read_post(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
+/* The same for POST /txn. */
+bool query_read_txn(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
 /* The same for /history. */
 bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
 

@@ -37,7 +37,7 @@ long uri_decode(const char *text, size_t n, char *out)
 /* ---- The query ---- */
 
 #define MEMBER(name) offsetof(struct uri_query, name)
-#define OWN_MAX      3
+#define OWN_MAX      4
 
 static const struct parameter usual[] = {
     {.name = "level", .kind = PARAMETER_LEVEL, .at = MEMBER(level)},
@@ -58,7 +58,7 @@ static bool query_parse(size_t n_usual, const struct parameter_list *own, const 
 {
     struct parameter list[USUAL + OWN_MAX];
     const struct parameter_list parameters = {own->known, list, n_usual + own->n};
-    struct uri_query query = {.level = URI_LEVEL_DEFAULT};
+    struct uri_query query = {.level = URI_LEVEL_DEFAULT, .values = true};
     uint64_t given;
 
     for (size_t i = 0; i < parameters.n; i++) {
@@ -86,8 +86,11 @@ bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_q
     static const struct parameter list[] = {
         {"limit", PARAMETER_NUMBER, MEMBER(limit), 1, URI_LIMIT_MAX, "a number from 1 to 1000"},
         {"before", PARAMETER_NUMBER, MEMBER(before), 1, UINT64_MAX, "a revision"},
+        {.name = "values", .kind = PARAMETER_FLAG, .at = MEMBER(values)},
+        {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
     };
-    static const struct parameter_list own = {"level, max_stale, limit and before", list, 2};
+    static const struct parameter_list own = {"level, max_stale, values, peek, limit and before",
+                                              list, 4};
 
     return query_parse(FRESHNESS, &own, text, n, ret_query, error_text);
 }
@@ -113,6 +116,17 @@ bool uri_post_query_parse(const char *text, size_t n, struct uri_query *ret_quer
         {.name = "rows", .kind = PARAMETER_FLAG, .at = MEMBER(rows)},
     };
     static const struct parameter_list own = {"rows", list, 1};
+
+    return query_parse(USUAL, &own, text, n, ret_query, error_text);
+}
+
+bool uri_txn_query_parse(const char *text, size_t n, struct uri_query *ret_query,
+                         char error_text[URI_ERROR_BYTES])
+{
+    static const struct parameter list[] = {
+        {.name = "dry_run", .kind = PARAMETER_FLAG, .at = MEMBER(dry_run)},
+    };
+    static const struct parameter_list own = {"dry_run", list, 1};
 
     return query_parse(USUAL, &own, text, n, ret_query, error_text);
 }

@@ -17,11 +17,13 @@ struct uri_query {
     uint64_t stale_ms_max; /* If stale_bounded: maximum age of a `stale` answer */
     /* Only of uri_history_query_parse(); 0 if not given */
     uint64_t limit, before;
+    bool values; /* True if not given */
     /* Only of uri_key_query_parse() */
     uint64_t revision; /* 0: the present one */
     bool meta;
-    bool peek; /* Also of a list */
-    bool rows; /* Only of uri_post_query_parse(): the body is a list of rows */
+    bool peek;    /* Also of a list */
+    bool rows;    /* Only of uri_post_query_parse(): the body is a list of rows */
+    bool dry_run; /* Only of uri_txn_query_parse() */
 };
 
 #define URI_LIMIT_MAX 1000
@@ -47,6 +49,9 @@ bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query
 /* The same for POST /key. */
 bool uri_post_query_parse(const char *text, size_t n, struct uri_query *ret_query,
                           char error_text[URI_ERROR_BYTES]);
+/* The same for POST /txn. */
+bool uri_txn_query_parse(const char *text, size_t n, struct uri_query *ret_query,
+                         char error_text[URI_ERROR_BYTES]);
 /* The same for /history, which has parameters of its own. */
 bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES]);

@@ -85,7 +85,8 @@ struct kv_put {
     struct kv_bytes key, value;
     int64_t lease;
     bool prev_kv, ignore_value, ignore_lease;
-    bool sets_flags; /* Otherwise the key keeps its own */
+    bool sets_flags;                /* Otherwise the key keeps its own */
+    bool keeps_lease, keeps_expiry; /* Unlike ignore_lease, these need no read and no key */
     uint64_t flags, expires_ms;
 };
 
