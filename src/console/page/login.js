@@ -66,5 +66,8 @@ export function loginPage() {
     ended && h('p.muted', null, 'Your session has ended. Your drafts are kept.'),
     segments('Sign in with', ['Password', 'Token'], 0, choose),
     fields,
-  ], h('button.primary', {type: 'submit'}, 'Sign in'), signIn)));
+  ], [
+    session.identity?.by === 'none' && h('button', {click: () => setSession('refused', false)}, 'Cancel'),
+    h('button.primary', {type: 'submit'}, 'Sign in'),
+  ], signIn)));
 }
