@@ -92,11 +92,12 @@ static bool guard_valid(const struct command_op *op)
 
 static bool op_of_txn(const struct command_op *op)
 {
-    const uint8_t keeps = COMMAND_KEEP_FLAGS | COMMAND_KEEP_LEASE;
+    const uint8_t keeps = COMMAND_KEEP_FLAGS | COMMAND_KEEP_LEASE | COMMAND_KEEP_EXPIRY;
     switch (op->type) {
     case COMMAND_OP_PUT:
         return (op->options & ~keeps) == 0 &&
                ((op->options & COMMAND_KEEP_LEASE) == 0 || op->lease == 0) &&
+               ((op->options & COMMAND_KEEP_EXPIRY) == 0 || op->expires_ms == 0) &&
                ((op->options & COMMAND_KEEP_FLAGS) == 0 || op->flags == 0);
     case COMMAND_OP_LOCK:
         return (op->options & ~(COMMAND_KEEP_FLAGS | COMMAND_LOCK_ENDS | COMMAND_HOLDER_CHECKED)) ==
@@ -118,6 +119,8 @@ static bool op_of_txn(const struct command_op *op)
         return op_bare(op) && op->key_len == COMMAND_REQUEST_BYTES;
     case COMMAND_OP_AUTHOR:
         return op_bare(op) && op->key_len <= COMMAND_AUTHOR_BYTES_MAX;
+    case COMMAND_OP_NOTE:
+        return op_bare(op) && op->key_len <= COMMAND_NOTE_BYTES_MAX;
     }
     return false;
 }
@@ -155,24 +158,28 @@ static bool op_valid(enum command_type type, const struct command_op *op)
 }
 
 /* The order of operations in a transaction. */
-static unsigned op_rank(const struct command_op *op)
+enum rank { RANK_REQUEST = 1, RANK_AUTHOR, RANK_NOTE, RANK_GUARD, RANK_CHANGE };
+
+static enum rank op_rank(const struct command_op *op)
 {
     switch (op->type) {
     case COMMAND_OP_REQUEST:
-        return 1;
+        return RANK_REQUEST;
     case COMMAND_OP_AUTHOR:
-        return 2;
+        return RANK_AUTHOR;
+    case COMMAND_OP_NOTE:
+        return RANK_NOTE;
     case COMMAND_OP_GUARD:
     case COMMAND_OP_GUARD_RANGE:
-        return 3;
+        return RANK_GUARD;
     default:
-        return 4;
+        return RANK_CHANGE;
     }
 }
 
 /* Checks the order, for operations that are valid. */
 struct order {
-    unsigned rank;
+    enum rank rank;
     size_t n; /* Operations of that rank */
 };
 
@@ -181,9 +188,9 @@ static bool order_goes_on(struct order *order, enum command_type type, const str
     if (type != COMMAND_TXN && type != COMMAND_NAMING && type != COMMAND_GRANT) {
         return true;
     }
-    unsigned rank = op_rank(op);
+    enum rank rank = op_rank(op);
     order->n = rank == order->rank ? order->n + 1 : 1;
-    bool goes_on = rank >= order->rank && order->n <= (rank < 3 ? 1 : COMMAND_OPS_MAX);
+    bool goes_on = rank >= order->rank && order->n <= (rank < RANK_GUARD ? 1 : COMMAND_OPS_MAX);
     order->rank = rank;
     return goes_on;
 }
@@ -197,7 +204,7 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
     case COMMAND_EXPIRE:
         return n_ops >= 1 && n_ops <= COMMAND_OPS_MAX;
     case COMMAND_TXN:
-        return n_ops >= 1 && n_ops <= 2 + 2 * COMMAND_OPS_MAX;
+        return n_ops >= 1 && n_ops <= 3 + 2 * COMMAND_OPS_MAX;
     case COMMAND_GRANT:
         return n_ops == 1 || n_ops == 2;
     case COMMAND_MEMBER_SET:
@@ -412,6 +419,20 @@ void command_ends_move(void *command, uint64_t time_ms)
             little_endian_put(bytes + 8, time_ms, 8);
         }
     }
+}
+
+bool command_notes_or_keeps(const void *command, size_t bytes)
+{
+    struct command_view view = view_of(command, bytes);
+    for (size_t i = 0; i < view.n_ops && view.type == COMMAND_TXN; i++) {
+        struct command_op op;
+        command_view_next(&view, &op);
+        if (op.type == COMMAND_OP_NOTE ||
+            (op.type == COMMAND_OP_PUT && (op.options & COMMAND_KEEP_EXPIRY) != 0)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int command_entry_decode(const void *entry, size_t bytes, struct command_entry_view *ret_view)

@@ -28,6 +28,8 @@ void command_view_next(struct command_view *view, struct command_op *ret_op);
 /* Of a valid transaction that sets keys with an end: it gets another time, and the ends move with it.
  * Leaves other commands alone. */
 void command_ends_move(void *command, uint64_t time_ms);
+/* Whether a valid command has a note or COMMAND_KEEP_EXPIRY, which release 0.2 cannot decode. */
+bool command_notes_or_keeps(const void *command, size_t bytes);
 
 struct command_entry_view {
     size_t count;              /* Number of commands */

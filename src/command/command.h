@@ -49,6 +49,7 @@
  *   operation     key          value, flags, expires_ms, options
  *   request       16 bytes     -; a command with the same id is carried out once
  *   author        text         -; who asks for the change
+ *   note          text         -; why
  *   guard         key          -; a number; -; field and comparison: see COMMAND_GUARD
  *   guard range   first key    end; number of keys, or COMMAND_ANY_NUMBER; the newest revision that
  *                              one may have
@@ -82,6 +83,7 @@
 #define COMMAND_OPS_MAX          4096 /* A transaction has as many changes, and as many guards */
 #define COMMAND_REQUEST_BYTES    16
 #define COMMAND_AUTHOR_BYTES_MAX 64
+#define COMMAND_NOTE_BYTES_MAX   200
 #define COMMAND_LEASE_TEXT_MAX   4096
 /* Keys in one range. From cluster version 2 on, also those that all ranges and leases of a command delete
  * together */
@@ -109,7 +111,7 @@ enum command_type {
     COMMAND_GRANT = 14,   /* Changes users and roles */
 };
 /* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. And it
- * allows keys and bounds of ranges above TIERS_KEY_BYTES_MAX. */
+ * allows keys and bounds of ranges above TIERS_KEY_BYTES_MAX, notes, and COMMAND_KEEP_EXPIRY. */
 #define COMMAND_CLUSTER_VERSION_NOW 2
 
 enum command_op_type {
@@ -122,6 +124,7 @@ enum command_op_type {
     COMMAND_OP_GUARD_RANGE = 7,
     COMMAND_OP_REQUEST = 8,
     COMMAND_OP_AUTHOR = 9,
+    COMMAND_OP_NOTE = 10,
 };
 
 /* Of puts, locks and unlocks in a transaction. A lock that ends with its holder keeps its lease at any
@@ -133,6 +136,7 @@ enum command_option {
     COMMAND_LOCK_ENDS = 8,  /* The locked key ends with its holder */
     /* Earlier operations change the holder. So the proposer has checked it, and guards the key */
     COMMAND_HOLDER_CHECKED = 16,
+    COMMAND_KEEP_EXPIRY = 32, /* The key keeps its expires_ms */
 };
 
 /* What a guard compares, and how. An absent key has 0 everywhere, and so has a lock whose lease is

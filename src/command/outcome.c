@@ -76,18 +76,24 @@ void outcome_add_put(struct outcome *outcome, const struct tiers_meta *meta,
     outcome->n = (size_t)(at - outcome->bytes);
 }
 
-void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_record *record)
+void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_record *record,
+                 bool with_expiry)
 {
+    const uint64_t expires_ms =
+        with_expiry && !record->tombstone ? tiers_record_meta(record)->expires_ms : 0;
     unsigned char *at = outcome->failed ? NULL : reserve(outcome, CHANGE_BYTES + record->key_len);
     if (at == NULL) {
         return;
     }
     little_endian_put(at, tiers_record_meta(record)->mod_revision, 8);
     little_endian_put(at + 8, 2 * (uint64_t)command + record->tombstone, 4);
-    little_endian_put(at + 12, record->key_len, 2);
+    little_endian_put(at + 12, record->key_len | (expires_ms != 0 ? OUTCOME_EXPIRES : 0), 2);
     memcpy(at + CHANGE_BYTES, tiers_record_key(record), record->key_len);
     if (!record->tombstone) {
         outcome_add_put(outcome, tiers_record_meta(record), tiers_record_claims(record));
+    }
+    if (expires_ms != 0 && (at = reserve(outcome, VARINT_BYTES_MAX)) != NULL) {
+        outcome->n = (size_t)(varint_put(at, expires_ms) - outcome->bytes);
     }
 }
 
@@ -145,7 +151,8 @@ int outcome_next(struct outcome_reader *reader, struct outcome_change *ret_chang
     if (left < CHANGE_BYTES) {
         return TIERS_CORRUPT;
     }
-    size_t key_len = little_endian_get(next + 12, 2);
+    const size_t marked_len = little_endian_get(next + 12, 2);
+    const size_t key_len = marked_len & ~OUTCOME_EXPIRES;
     if (left - CHANGE_BYTES < key_len || key_len == 0 || key_len > TIERS_LONG_KEY_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
@@ -160,5 +167,8 @@ int outcome_next(struct outcome_reader *reader, struct outcome_change *ret_chang
         return 0;
     }
     int error = outcome_next_put(reader, ret_change->revision, &ret_change->put);
+    if ((marked_len & OUTCOME_EXPIRES) != 0) {
+        ret_change->put.expires_ms = varint_get(&reader->next, reader->end);
+    }
     return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
 }

@@ -10,22 +10,25 @@
  *
  *   u64      revision
  *   u32      number of the command in the entry, from 0, times 2; plus 1 if the key was deleted
- *   u16      key_len, then the key
+ *   u16      key_len, plus OUTCOME_EXPIRES; then the key
  *   varints  of a put: revision - created; version times 2; plus 1 if these follow: flags, lease,
  *            holder, lock_index, lock_token
+ *   varint   with OUTCOME_EXPIRES: expires_ms
  *
- * If the entry has puts alone, there are only the varints. */
+ * If the entry has puts alone, there are only the varints of the puts. */
 #ifndef TIERKV_COMMAND_OUTCOME_H
 #define TIERKV_COMMAND_OUTCOME_H
 
 #include "command/codec.h"
 
-#define OUTCOME_PUTS (UINT64_C(1) << 63) /* Outcomes of earlier builds are without */
+#define OUTCOME_PUTS    (UINT64_C(1) << 63) /* Outcomes of earlier builds are without */
+#define OUTCOME_EXPIRES 0x8000u
 
 /* What a key is after a put, beside what the command says. */
 struct outcome_put {
     uint64_t created, version; /* 0: nothing is known */
     uint64_t flags;
+    uint64_t expires_ms; /* See outcome_add */
     struct tiers_claims claims;
 };
 
@@ -49,8 +52,10 @@ struct outcome {
 bool outcome_is_needed(struct command_entry_view entry);
 
 void outcome_begin(struct outcome *outcome);
-/* The command with that number has made this version of a user key, or its tombstone. */
-void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_record *record);
+/* The command with that number has made this version of a user key, or its tombstone. `with_expiry` is
+ * needed for COMMAND_KEEP_EXPIRY, but release 0.2 cannot read it. */
+void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_record *record,
+                 bool with_expiry);
 /* The same for an entry of puts alone. `claims` may be NULL. Version 0: nothing is known. */
 void outcome_add_put(struct outcome *outcome, const struct tiers_meta *meta,
                      const struct tiers_claims *claims);

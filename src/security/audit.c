@@ -60,7 +60,7 @@ void audit_close(struct audit *audit)
 /* ---- Changes ---- */
 
 /* The places of the texts in an event. */
-enum { SUBJECT, DETAIL, USER, AUTHOR };
+enum { SUBJECT, DETAIL, USER, AUTHOR, NOTE };
 
 static struct audit_text text_of(const char *name, const char *text)
 {
@@ -77,6 +77,8 @@ static const char *key_tell(const struct command_op *op, struct audit_event *eve
                                         [COMMAND_OP_UNLOCK] = "unlock"};
     if (op->type == COMMAND_OP_AUTHOR) {
         event->texts[AUTHOR] = (struct audit_text){"by", op->key, op->key_len};
+    } else if (op->type == COMMAND_OP_NOTE) {
+        event->texts[NOTE] = (struct audit_text){"note", op->key, op->key_len};
     }
     event->lease = op->lease;
     event->texts[SUBJECT] = (struct audit_text){"key", op->key, op->key_len};

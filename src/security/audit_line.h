@@ -4,7 +4,7 @@
 
 #include "security/audit.h"
 
-#define AUDIT_TEXTS_MAX 4
+#define AUDIT_TEXTS_MAX 5
 #define AUDIT_MEMBERS   "" /* As a name: the text is a JSON object, whose members go into the line */
 
 struct audit_text {

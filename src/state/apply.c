@@ -29,6 +29,7 @@
 /* Revisions that a reset of the cluster leaves out if it names none, as those of release 0.2 */
 #define RESET_BUMP        1000000
 #define VERSION_OF_LIMITS 2
+#define VERSION_OF_KEEP   2
 /* Before it, a member may need a state transfer, or a downgrade, without compressed values. */
 #define VERSION_OF_COMPRESSION 2
 
@@ -88,6 +89,7 @@ static int row_load(void *context, const struct tiers_row *row)
 static void cluster_version_follow(struct state *state)
 {
     state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
+    state->effects.with_expiry = state->cluster_version >= VERSION_OF_KEEP;
     if (state->cluster_version >= VERSION_OF_COMPRESSION) {
         tiers_compression_begin(state->store.tiers);
     }

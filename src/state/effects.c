@@ -35,7 +35,7 @@ static void changed(void *context, const struct tiers_record *record)
         return;
     }
     if (effects->needed) {
-        outcome_add(&effects->outcome, effects->command, record);
+        outcome_add(&effects->outcome, effects->command, record, effects->with_expiry);
     } else if (effects->wanted.outcomes) {
         outcome_add_put(&effects->outcome, tiers_record_meta(record), tiers_record_claims(record));
     }

@@ -13,6 +13,7 @@ struct effects {
     struct tiers *tiers;
     bool observes; /* The engine reports changes */
     struct state_hooks wanted;
+    bool with_expiry; /* See outcome_add */
     bool needed;      /* The history needs the outcome of the present entry */
     uint32_t command; /* The present one */
     uint64_t time_ms; /* Of that command */

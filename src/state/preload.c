@@ -258,7 +258,8 @@ static void commands_add(struct preload *preload, const struct names *names, uin
         for (size_t k = 0; k < command.n_ops; k++) {
             struct command_op op;
             command_view_next(&command, &op);
-            if (op.type == COMMAND_OP_REQUEST || op.type == COMMAND_OP_AUTHOR) {
+            if (op.type == COMMAND_OP_REQUEST || op.type == COMMAND_OP_AUTHOR ||
+                op.type == COMMAND_OP_NOTE) {
                 has_requests |= op.type == COMMAND_OP_REQUEST;
             } else if (has_keys) {
                 op_add(preload, &op);

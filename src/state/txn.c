@@ -113,6 +113,7 @@ static int check(struct store *store, struct ranges *ranges, const struct comman
     case COMMAND_OP_DELETE:
     case COMMAND_OP_REQUEST:
     case COMMAND_OP_AUTHOR:
+    case COMMAND_OP_NOTE:
         break;
     }
     return error;
@@ -147,7 +148,10 @@ static int put(struct store *store, const struct command_op *op)
         claims.holder = claims.lock_token = 0;
     }
     uint64_t flags = (op->options & COMMAND_KEEP_FLAGS) != 0 ? old.meta.flags : op->flags;
-    return store_put(store, op, flags, &claims, &old);
+    struct command_op timed = *op;
+    timed.expires_ms =
+        (op->options & COMMAND_KEEP_EXPIRY) != 0 ? old.meta.expires_ms : op->expires_ms;
+    return store_put(store, &timed, flags, &claims, &old);
 }
 
 int txn_put_plain(struct store *store, const struct command_op *op)
@@ -178,6 +182,7 @@ static int change(struct store *store, struct ranges *ranges, const struct comma
     case COMMAND_OP_GUARD_RANGE:
     case COMMAND_OP_REQUEST:
     case COMMAND_OP_AUTHOR:
+    case COMMAND_OP_NOTE:
         existed = false;
         break;
     }
