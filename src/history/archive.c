@@ -222,6 +222,11 @@ uint64_t archive_begin(const struct archive *archive)
                                   : archive->writer.volume.tree.revision;
 }
 
+uint64_t archive_begin_ms(const struct archive *archive)
+{
+    return archive->n_volumes > 0 ? archive->volumes[0].first_ms : archive->writer.volume.first_ms;
+}
+
 int archive_finish(struct archive *archive)
 {
     struct volume finished;

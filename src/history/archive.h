@@ -58,6 +58,8 @@ bool archive_disk_is_short(const struct archive *archive);
 uint64_t archive_bytes(const struct archive *archive);
 /* The revision before the first one of the archive. */
 uint64_t archive_begin(const struct archive *archive);
+/* The time of its first command; 0: there is none. */
+uint64_t archive_begin_ms(const struct archive *archive);
 
 /* ---- Reading: search.c ---- */
 

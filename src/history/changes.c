@@ -18,7 +18,7 @@ struct search {
     uint64_t last;     /* Of the last change that was found */
 };
 
-static int change_copy(const struct archive_change *found, struct history_change *ret_change)
+int history_change_copy(const struct archive_change *found, struct history_change *ret_change)
 {
     const struct command_op *op = &found->entry.op;
     unsigned char *memory = malloc(found->key_len + op->value_len);
@@ -84,7 +84,7 @@ static int change_add(void *context, const struct archive_change *found)
         changes->changes = grown;
         search->capacity = capacity;
     }
-    int error = change_copy(found, &changes->changes[changes->n]);
+    int error = history_change_copy(found, &changes->changes[changes->n]);
     changes->n += error == 0;
     return error;
 }
@@ -112,7 +112,7 @@ static int previous_take(void *context, const struct archive_change *found)
         return 1;
     }
     struct history_change *previous = malloc(sizeof(*previous));
-    if (previous == NULL || change_copy(found, previous) != 0) {
+    if (previous == NULL || history_change_copy(found, previous) != 0) {
         free(previous);
         return -ENOMEM;
     }
@@ -215,4 +215,9 @@ void history_changes_free(struct history_changes *changes)
     changes_cut(changes, 0);
     free(changes->changes);
     changes->changes = NULL;
+    if (changes->back != NULL) {
+        free(changes->back->revisions);
+        free(changes->back);
+        changes->back = NULL;
+    }
 }

@@ -2,7 +2,7 @@
 #ifndef TIERKV_HISTORY_CHANGES_H
 #define TIERKV_HISTORY_CHANGES_H
 
-#include "tiers/tiers.h"
+#include "history/revisions.h"
 
 struct history_change {
     const void *key, *value; /* In one piece of memory, which begins with the key */
@@ -30,6 +30,8 @@ struct history_changes {
     bool with_previous;    /* The versions before count, too */
     bool with_existence;   /* See history_change.existed */
     size_t held_bytes_max; /* Of the whole answer. 0: no limit */
+    /* Not NULL: asks this instead, with bytes_max. From malloc; freed with the answer */
+    struct history_revisions *back;
 
     /* The answer up to `upto` would exceed held_bytes_max, and is empty. It has at least this size. Else 0 */
     size_t lacked_bytes;

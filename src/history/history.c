@@ -312,7 +312,9 @@ static void answer(struct history *history, struct history_query *query)
     int error = history->trouble;
     assert(error != 0 || query->index <= past->archive.writer.place.index); /* See query_take */
     if (error == 0 && query->changes != NULL) {
-        error = history_changes_find(past, query->changes, query->before);
+        error = query->changes->back != NULL
+                    ? history_revisions_find(past, query->changes, query->before)
+                    : history_changes_find(past, query->changes, query->before);
     } else if (error == 0) {
         error = history_versions_find(past, query);
     }

@@ -17,6 +17,8 @@
 #include "history/versions.h"
 #include "log/log.h"
 
+struct archive_change;
+struct entry_change;
 struct history;
 struct past;
 
@@ -95,7 +97,7 @@ struct history_query {
     bool
         gaps; /* Older versions count although one is missing, or is not known to have lasted until `before` */
     size_t n_max;     /* At least 1 */
-    size_t bytes_max; /* Of all values; one is returned in any case */
+    size_t bytes_max; /* Of all values; one is returned in any case. 0: without values */
     uint64_t index;   /* Changes up to this applied entry are included */
     /* Called on the history's thread, or by history_submit after history_stop. 0, or a negative errno
      * number. */
@@ -108,6 +110,12 @@ void history_submit(struct history *history, struct history_query *query);
 
 /* changes.c: answers up to that revision. 0 or a negative errno number. */
 int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision);
+/* changes.c: 0 or -ENOMEM. */
+int history_change_copy(const struct archive_change *found, struct history_change *ret_change);
+/* revisions.c: as history_changes_find, for a question with `back`. */
+int history_revisions_find(struct past *past, struct history_changes *changes, uint64_t revision);
+/* versions.c: `origin` begins as zeros. */
+void history_origin_copy(const struct entry_change *change, struct history_origin *origin);
 /* versions.c: fills the query's `versions`. 0 or a negative errno number. The caller frees them, also
  * after a failure. */
 int history_versions_find(struct past *past, struct history_query *query);

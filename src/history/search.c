@@ -1,9 +1,9 @@
 /* Reads the archive: see archive.h. */
 #include "history/archive.h"
 #include "history/filter.h"
+#include "history/found.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 static int row_visit(struct archive *archive, const struct volume *volume,
@@ -69,85 +69,8 @@ int archive_versions(struct archive *archive, const void *key, size_t key_len, u
 
 /* ---- A range ---- */
 
-struct found_row {
-    struct tree_row row; /* Its `key` is set last, when `keys` no longer moves */
-    size_t number;       /* In the order in which they were found */
-};
-
-/* Rows of one volume, with copies of their keys. Of several rows with the same key and revision the
- * first one counts. */
-struct found {
-    struct found_row *rows;
-    size_t n, capacity;
-    unsigned char *keys;
-    size_t keys_used, keys_capacity;
-};
-
-static int found_add(struct found *found, const struct tree_row *row)
-{
-    if (found->n == found->capacity) {
-        size_t capacity = found->capacity == 0 ? 256 : 2 * found->capacity;
-        struct found_row *grown = realloc(found->rows, capacity * sizeof(*grown));
-        if (grown == NULL) {
-            return -ENOMEM;
-        }
-        found->rows = grown;
-        found->capacity = capacity;
-    }
-    if (found->keys == NULL || found->keys_used + row->key_len > found->keys_capacity) {
-        size_t capacity = 2 * found->keys_capacity + 64 * TREE_KEY_BYTES_MAX;
-        unsigned char *grown = realloc(found->keys, capacity);
-        if (grown == NULL) {
-            return -ENOMEM;
-        }
-        found->keys = grown;
-        found->keys_capacity = capacity;
-    }
-    memcpy(found->keys + found->keys_used, row->key, row->key_len);
-    found->keys_used += row->key_len;
-    found->rows[found->n] = (struct found_row){.row = *row, .number = found->n};
-    found->n++;
-    return 0;
-}
-
-static int compare_changes(const struct tree_row *x, const struct tree_row *y)
-{
-    if (x->revision != y->revision) {
-        return x->revision < y->revision ? -1 : 1;
-    }
-    return tree_compare(x, y->key, y->key_len, y->revision);
-}
-
-static int compare(const void *a, const void *b)
-{
-    const struct found_row *x = a;
-    const struct found_row *y = b;
-    int order = compare_changes(&x->row, &y->row);
-    return order != 0 ? order : x->number < y->number ? -1 : 1;
-}
-
-/* Whether the key comes before that one. */
-static bool is_before(const struct tree_row *row, const void *to, size_t to_len)
-{
-    return to_len == 0 || tree_compare(row, to, to_len, UINT64_MAX) < 0;
-}
-
-static int volume_collect(const struct volume *volume, const void *from, size_t from_len,
-                          const void *to, size_t to_len, uint64_t after, struct found *found)
-{
-    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
-    int error = tree_seek(&cursor, from, from_len, UINT64_MAX);
-    while (error == 0 && is_before(&cursor.row, to, to_len)) {
-        if (cursor.row.revision > after) {
-            error = found_add(found, &cursor.row);
-        }
-        error = error == 0 ? tree_next(&cursor) : error;
-    }
-    return error == -ENOENT ? 0 : error;
-}
-
-static int rows_collect(const struct rows *rows, const void *from, size_t from_len, const void *to,
-                        size_t to_len, uint64_t after, struct found *found)
+static int rows_collect(const struct rows *rows, const struct history_span *span, uint64_t after,
+                        struct found *found)
 {
     int error = 0;
     for (size_t i = rows->n; i > 0 && error == 0; i--) {
@@ -156,29 +79,8 @@ static int rows_collect(const struct rows *rows, const void *from, size_t from_l
         if (row.revision <= after) {
             break;
         }
-        if (tree_compare(&row, from, from_len, UINT64_MAX) >= 0 && is_before(&row, to, to_len)) {
+        if (span_has(span, &row)) {
             error = found_add(found, &row);
-        }
-    }
-    return error;
-}
-
-static int found_visit(struct archive *archive, const struct volume *volume, struct found *found,
-                       archive_visit visit, void *context)
-{
-    const unsigned char *key = found->keys;
-    for (size_t i = 0; i < found->n; i++) {
-        found->rows[i].row.key = key;
-        key += found->rows[i].row.key_len;
-    }
-    if (found->n > 0) {
-        qsort(found->rows, found->n, sizeof(*found->rows), compare);
-    }
-    int error = 0;
-    for (size_t i = 0; i < found->n && error == 0; i++) {
-        /* A command may have changed the key twice. */
-        if (i == 0 || compare_changes(&found->rows[i - 1].row, &found->rows[i].row) != 0) {
-            error = row_visit(archive, volume, &found->rows[i].row, visit, context);
         }
     }
     return error;
@@ -187,6 +89,7 @@ static int found_visit(struct archive *archive, const struct volume *volume, str
 int archive_changes(struct archive *archive, const void *from, size_t from_len, const void *to,
                     size_t to_len, uint64_t after, archive_visit visit, void *context)
 {
+    const struct history_span span = {from, to, from_len, to_len};
     int error = 0;
     for (size_t i = 0; i <= archive->n_volumes && error == 0; i++) {
         bool finished = i < archive->n_volumes;
@@ -197,14 +100,15 @@ int archive_changes(struct archive *archive, const void *from, size_t from_len, 
         }
         if (finished) {
             error = archive_volume_use(archive, i);
-            error = error == 0 ? volume_collect(volume, from, from_len, to, to_len, after, &found)
-                               : error;
+            error = error == 0 ? found_collect(&found, volume, &span, after, UINT64_MAX) : error;
         } else {
-            error = rows_collect(&archive->writer.rows, from, from_len, to, to_len, after, &found);
+            error = rows_collect(&archive->writer.rows, &span, after, &found);
         }
-        error = error == 0 ? found_visit(archive, volume, &found, visit, context) : error;
-        free(found.rows);
-        free(found.keys);
+        found_sort(&found);
+        for (size_t k = 0; k < found.n && error == 0; k++) {
+            error = row_visit(archive, volume, &found.rows[k].row, visit, context);
+        }
+        found_free(&found);
         if (finished) {
             archive_volume_leave(archive, i);
         }

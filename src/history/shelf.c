@@ -23,8 +23,8 @@
     X(entry.put.claims.lock_token)
 
 #define FACTS_BYTES_MAX                                                                            \
-    (13 * VARINT_BYTES_MAX + COMMAND_AUTHOR_BYTES_MAX + COMMAND_ADDRESS_BYTES +                    \
-     COMMAND_USER_BYTES_MAX)
+    (14 * VARINT_BYTES_MAX + COMMAND_NOTE_BYTES_MAX + COMMAND_AUTHOR_BYTES_MAX +                   \
+     COMMAND_ADDRESS_BYTES + COMMAND_USER_BYTES_MAX)
 
 /* ---- The folder ---- */
 
@@ -75,7 +75,11 @@ static size_t facts_write(const struct archive_change *version,
 #undef X
     at = text_put(at, version->entry.author, version->entry.author_len);
     at = text_put(at, signature->address, signature->address != NULL ? COMMAND_ADDRESS_BYTES : 0);
-    return (size_t)(text_put(at, signature->user, signature->user_len) - bytes);
+    at = text_put(at, signature->user, signature->user_len);
+    if (version->entry.note_len > 0) {
+        at = text_put(at, version->entry.note, version->entry.note_len);
+    }
+    return (size_t)(at - bytes);
 }
 
 static size_t entry_bytes(const struct shelf *shelf)
@@ -219,6 +223,7 @@ static bool facts_read(const struct command_op *facts, struct archive_change *ve
     entry->author = text_get(&at, end, COMMAND_AUTHOR_BYTES_MAX, &entry->author_len);
     entry->signature.address = text_get(&at, end, COMMAND_ADDRESS_BYTES, &address_len);
     entry->signature.user = text_get(&at, end, COMMAND_USER_BYTES_MAX, &entry->signature.user_len);
+    entry->note = text_get(&at, end, COMMAND_NOTE_BYTES_MAX, &entry->note_len);
     return at == end && address_len % COMMAND_ADDRESS_BYTES == 0;
 }
 

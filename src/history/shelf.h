@@ -3,7 +3,8 @@
  * A shelf is an archive with entries of its own. A version there is a command of two puts of its key. The first
  * has what is known of the version, the second its value. The first value is varints: revision, until, 1 if it is
  * a delete, time, created, version, lease, holder, lock_index, lock_token; then the author, the client's address and
- * its user, each behind its length. The time of the command is the version's `stamp`.
+ * its user, each behind its length; and so the note, if there is one.
+ * The time of the command is the version's `stamp`.
  *
  * The functions return 0 or a negative errno number. After a failure only shelf_close may follow. */
 #ifndef TIERKV_HISTORY_SHELF_H

@@ -7,17 +7,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void authors_copy(const struct entry_change *change, struct history_version *version)
+/* Values are read even if the answer leaves them out. It then ends after so many. */
+#define SKIPPED_BYTES_MAX (64u << 20)
+
+static size_t text_copy(char *to, const void *text, size_t n)
 {
-    _Static_assert(HISTORY_USER_BYTES_MAX == COMMAND_USER_BYTES_MAX, "every name fits");
-    version->author_len = change->author_len;
-    if (change->author_len > 0) {
-        memcpy(version->author, change->author, change->author_len);
+    if (n > 0) {
+        memcpy(to, text, n);
     }
+    return n;
+}
+
+void history_origin_copy(const struct entry_change *change, struct history_origin *origin)
+{
+    _Static_assert(sizeof(origin->author) == COMMAND_AUTHOR_BYTES_MAX &&
+                       sizeof(origin->note) == COMMAND_NOTE_BYTES_MAX &&
+                       sizeof(origin->user) == COMMAND_USER_BYTES_MAX,
+                   "every text fits");
+    origin->author_len = text_copy(origin->author, change->author, change->author_len);
+    origin->note_len = text_copy(origin->note, change->note, change->note_len);
+    origin->user_len = text_copy(origin->user, change->signature.user, change->signature.user_len);
     if (change->signature.address != NULL) {
-        memcpy(version->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
-        memcpy(version->user, change->signature.user, change->signature.user_len);
-        version->user_len = change->signature.user_len;
+        memcpy(origin->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
     }
 }
 
@@ -26,26 +37,28 @@ static int version_add(void *context, const struct archive_change *change)
     struct history_query *query = context;
     struct history_versions *found = &query->versions;
     const struct command_op *op = &change->entry.op;
+    const bool with_value = query->bytes_max > 0;
     size_t bytes = op->value_len;
     for (size_t i = 0; i < found->n; i++) {
         bytes += found->versions[i].value_len;
     }
-    if (found->n == query->n_max || (found->n > 0 && bytes > query->bytes_max)) {
+    if (found->n == query->n_max ||
+        (found->n > 0 && bytes > (with_value ? query->bytes_max : SKIPPED_BYTES_MAX))) {
         found->more = true;
         return 1;
     }
     if (found->n == 0) {
         found->may_lack_newest = change->until < query->before;
     }
-    void *value = malloc(op->value_len + 1);
+    void *value = with_value ? malloc(op->value_len + 1) : NULL;
     struct history_version *grown =
         realloc(found->versions, (found->n + 1) * sizeof(*found->versions));
     found->versions = grown != NULL ? grown : found->versions;
-    if (value == NULL || grown == NULL) {
+    if ((with_value && value == NULL) || grown == NULL) {
         free(value);
         return -ENOMEM;
     }
-    if (op->value_len > 0) {
+    if (with_value && op->value_len > 0) {
         memcpy(value, op->value, op->value_len);
     }
     struct history_version *version = &found->versions[found->n++];
@@ -59,13 +72,14 @@ static int version_add(void *context, const struct archive_change *change)
                                         .claims = change->entry.put.claims,
                                         .value_len = op->value_len,
                                         .value = value};
-    authors_copy(&change->entry, version);
+    history_origin_copy(&change->entry, &version->origin);
     return 0;
 }
 
 int history_versions_find(struct past *past, struct history_query *query)
 {
     query->versions.oldest = archive_begin(&past->archive) + 1;
+    query->versions.oldest_ms = archive_begin_ms(&past->archive);
     return past_versions(past, query->key, query->key_len, query->before, query->gaps, version_add,
                          query);
 }

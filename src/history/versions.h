@@ -5,7 +5,13 @@
 #include "base/source.h"
 #include "tiers/tiers.h"
 
-#define HISTORY_USER_BYTES_MAX 128
+/* Who has made a change, and why. Each text may be empty. */
+struct history_origin {
+    char author[64], note[200]; /* As the client says */
+    char user[128];             /* As the node that took the write has found */
+    size_t author_len, note_len, user_len;
+    struct source source;
+};
 
 struct history_version {
     uint64_t revision;
@@ -14,14 +20,9 @@ struct history_version {
     uint64_t created, version; /* 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
-    unsigned char author[64]; /* Who asked for the change; author_len 0: nobody said so */
-    size_t author_len;
-    /* The client, as the node that took the write has found it. user_len 0: it had no identity */
-    char user[HISTORY_USER_BYTES_MAX];
-    size_t user_len;
-    struct source source;
+    struct history_origin origin;
     size_t value_len;
-    void *value; /* From malloc */
+    void *value; /* From malloc. NULL: no values were asked for */
 };
 
 struct history_versions {
@@ -30,6 +31,7 @@ struct history_versions {
     bool may_lack_newest; /* Only with gaps: the engine may have a later version */
     bool more;            /* There are older ones, which did not fit */
     uint64_t oldest;      /* The history has all changes from this revision on */
+    uint64_t oldest_ms;   /* And from this time on; 0: not known */
 };
 
 void history_versions_free(struct history_versions *versions);

@@ -202,6 +202,7 @@ static int entry_load(struct entry_reader *reader, const struct volume *volume, 
     }
     reader->volume = volume->number;
     reader->position = position;
+    reader->entry_bytes = bytes + outcome.bytes;
     return 0;
 }
 
@@ -282,6 +283,9 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
         if (op.type == COMMAND_OP_AUTHOR) {
             ret_change->author = op.key;
             ret_change->author_len = op.key_len;
+        } else if (op.type == COMMAND_OP_NOTE) {
+            ret_change->note = op.key;
+            ret_change->note_len = op.key_len;
         } else if (is_put(&op) && op.key_len == row->key_len &&
                    memcmp(op.key, row->key, op.key_len) == 0) {
             ret_change->op = deleted ? ret_change->op : op;
@@ -306,5 +310,8 @@ int entry_change(struct entry_reader *reader, const struct volume *volume,
     error = reader->is_puts ? put_find_numbered(reader, row, number, &ret_change->put)
                             : put_find(reader, row, &ret_change->put);
     ret_change->op.flags = ret_change->put.flags;
+    if ((ret_change->op.options & COMMAND_KEEP_EXPIRY) != 0) {
+        ret_change->op.expires_ms = ret_change->put.expires_ms;
+    }
     return error;
 }

@@ -53,6 +53,7 @@ struct entry_reader {
     uint64_t memory_position; /* With an entry in memory: what `memory` has of its volume */
     size_t memory_bytes;
     struct command_entry_view entry;
+    size_t entry_bytes;            /* Decompressed, with its outcome */
     struct outcome_reader outcome; /* At its first change. Zeros: there is none */
     bool is_puts;                  /* The entry is of puts alone */
 };
@@ -63,8 +64,8 @@ struct entry_change {
         number; /* Of that operation in its command; 0 if the end of a lease has deleted the key */
     bool is_repeated; /* Other operations of the command name the key, too */
     uint64_t time_ms;
-    const void *author; /* author_len 0: not known */
-    size_t author_len;
+    const void *author, *note; /* Length 0: there is none */
+    size_t author_len, note_len;
     struct command_signature signature; /* Zeros: there is none */
     struct command_view command;        /* At its first operation */
     struct outcome_put put;             /* Zeros: it is a delete, or not known */

@@ -200,8 +200,8 @@ static enum kv_error decide(struct kv_call *call)
     }
     for (struct branch_op *op = branching->ops; op < branching->end; op++) {
         const struct branch_op *parent = op->parent;
-        op->runs =
-            parent == NULL || (parent->runs && (op < parent->failure) == (parent->failed == NULL));
+        op->runs = parent == NULL || (parent->runs && !branching->options.is_dry &&
+                                      (op < parent->failure) == (parent->failed == NULL));
         op->failed =
             op->runs && op->request->type == KV_BRANCH && !txn->is_final ? first_failed(op) : NULL;
         txn->writes = txn->writes || (op->runs && branch_op_writes(op));

@@ -83,7 +83,9 @@ struct kv_change branch_put_change(const struct branch_op *op)
                               .expires_ms = put->expires_ms,
                               .lease = put->ignore_lease ? kv_read_row(op->read).claims.lease
                                                          : (uint64_t)put->lease,
-                              .keeps_flags = !put->sets_flags};
+                              .keeps_flags = !put->sets_flags,
+                              .keeps_lease = put->keeps_lease,
+                              .keeps_expiry = put->keeps_expiry};
 }
 
 static struct kv_change delete_change(const struct kv_span *span)

@@ -28,8 +28,8 @@ static bool put_show(struct kv_call *call, struct kv_rows *rows, size_t n_sorted
     row.mod_revision = call->revision;
     row.version++;
     row.flags = put.keeps_flags ? row.flags : put.flags;
-    row.expires_ms = put.expires_ms;
-    row.claims.lease = put.lease;
+    row.expires_ms = put.keeps_expiry ? row.expires_ms : put.expires_ms;
+    row.claims.lease = put.keeps_lease ? row.claims.lease : put.lease;
     if (old != NULL) {
         *old = row;
     }

@@ -50,6 +50,7 @@ struct kv_branch_options {
     /* The state machine checks the compares, so that nothing is read. There is no `failure`, no range, and no
      * compare of a value. Only such a transaction may have a request id, or compare a token */
     bool is_direct;
+    bool is_dry;       /* Only rights and the outermost compares are checked. No operation runs */
     bool is_permitted; /* The API has checked the keys by rules of its own */
 };
 

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 
 /* So many operations of a command lie on the stack. */
-#define OPS_FEW (2 + KV_WRITE_GUARDS_MAX + 2)
+#define OPS_FEW (3 + KV_WRITE_GUARDS_MAX + 2)
 
 const struct kv_guard write_no_guard = {{"-", 1}, KV_COMPARE_VERSION, KV_NOT_EQUAL, UINT64_MAX};
 
 size_t kv_write_first(const struct kv_origin *origin)
 {
-    return (size_t)(origin->request_id.n > 0) + (origin->author.n > 0);
+    return (size_t)(origin->request_id.n > 0) + (origin->author.n > 0) + (origin->note.n > 0);
 }
 
 void write_origin(const struct kv_origin *origin, struct command_op *ret_ops)
@@ -22,8 +22,12 @@ void write_origin(const struct kv_origin *origin, struct command_op *ret_ops)
                                          .key_len = origin->request_id.n};
     }
     if (origin->author.n > 0) {
-        *ret_ops = (struct command_op){
+        *ret_ops++ = (struct command_op){
             .type = COMMAND_OP_AUTHOR, .key = origin->author.at, .key_len = origin->author.n};
+    }
+    if (origin->note.n > 0) {
+        *ret_ops = (struct command_op){
+            .type = COMMAND_OP_NOTE, .key = origin->note.at, .key_len = origin->note.n};
     }
 }
 
@@ -61,6 +65,7 @@ struct command_op write_change(const struct kv_change *change)
         .type = types[change->type],
         .options = (uint8_t)((change->keeps_flags ? COMMAND_KEEP_FLAGS : 0) |
                              (change->keeps_lease ? COMMAND_KEEP_LEASE : 0) |
+                             (change->keeps_expiry ? COMMAND_KEEP_EXPIRY : 0) |
                              (change->ends_with_holder ? COMMAND_LOCK_ENDS : 0) |
                              (change->is_holder_checked ? COMMAND_HOLDER_CHECKED : 0)),
         .key = from_first ? "" : change->key.at, /* The lowest key is a zero byte */

@@ -27,19 +27,20 @@ struct kv_change {
     struct kv_bytes key;   /* Of a range: its first key; empty: the first that there can be */
     struct kv_bytes value; /* Of a range: its end; empty: there is none */
     uint64_t flags, expires_ms, lease;
-    bool keeps_flags, keeps_lease;
+    bool keeps_flags, keeps_lease, keeps_expiry;
     bool ends_with_holder;
     bool
         is_holder_checked; /* Earlier changes alter the holder, so a guard stands in for the check */
 };
 
-/* What a client says about its write. Both may be empty. */
+/* What a client says about its write. Each may be empty. */
 struct kv_origin {
     struct kv_bytes request_id; /* 16 bytes. A write with the same id is carried out once */
-    struct kv_bytes author;
+    struct kv_bytes author, note;
 };
 
 #define KV_AUTHOR_BYTES_MAX COMMAND_AUTHOR_BYTES_MAX
+#define KV_NOTE_BYTES_MAX   COMMAND_NOTE_BYTES_MAX
 #define KV_WRITE_GUARDS_MAX 4
 
 /* A write that needs no reads: the short path of a PUT or a DELETE. */

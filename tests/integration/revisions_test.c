@@ -50,7 +50,7 @@ static void the_history_outlasts_a_kill_while_the_engine_is_full(void **state)
         cluster_restart(cluster);
         for (int i = 0; i <= 10 * round + 10; i++) {
             snprintf(path, sizeof(path), "/history/k%d", i);
-            assert_true(http_says(cluster_address(cluster, 0), path, 200, "\"oldest\":1}"));
+            assert_true(http_says(cluster_address(cluster, 0), path, 200, "\"oldest\":1,"));
         }
     }
     cluster_stop(cluster);

@@ -21,15 +21,18 @@
 #include <xxhash.h>
 
 #define HEADER_AUTHOR  "tierkv-by"
+#define HEADER_NOTE    "tierkv-note"
 #define HEADER_REQUEST "idempotency-key"
 
 /* ---- The query ---- */
 
 #define MEMBER(name) offsetof(struct change_query, name)
+#define GIVEN_FLAGS  1
 
 static bool query_read_change(h2o_req_t *req, struct loop *loop, struct change_query *ret_query)
 {
     static const struct parameter list[] = {
+        {"flags", PARAMETER_NUMBER, MEMBER(flags), 0, UINT64_MAX, NULL},
         {"level", PARAMETER_LEVEL, MEMBER(usual.level), 0, 0, NULL},
         {"max_stale", PARAMETER_DURATION, MEMBER(usual.stale_ms_max), 0, UINT64_MAX, NULL},
         {"raw", PARAMETER_FLAG, MEMBER(usual.raw), 0, 0, NULL},
@@ -37,29 +40,33 @@ static bool query_read_change(h2o_req_t *req, struct loop *loop, struct change_q
         {"ttl", PARAMETER_DURATION, MEMBER(ttl_ms), 1, UINT64_C(1) << 42,
          "a duration from 1ms on, such as 30s or 1h"},
         {"lease", PARAMETER_NUMBER, MEMBER(lease), 1, INT64_MAX, "the id of a lease"},
-        {"flags", PARAMETER_NUMBER, MEMBER(flags), 0, UINT64_MAX, NULL},
+        {"keep", PARAMETER_FLAG, MEMBER(keep), 0, 0, NULL},
         {"from", PARAMETER_NUMBER, MEMBER(from), 1, UINT64_MAX - 1, "a revision"},
         {"dry_run", PARAMETER_FLAG, MEMBER(dry_run), 0, 0, NULL},
         {"locked", PARAMETER_TEXT, MEMBER(locked), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {"token", PARAMETER_NUMBER, MEMBER(token), 1, UINT64_MAX, "the token of a lock"},
     };
     static const struct parameter_list parameters = {
-        "ttl, lease, flags, from, locked, token and dry_run", list, sizeof(list) / sizeof(list[0])};
+        "ttl, lease, flags, keep, from, locked, token and dry_run", list,
+        sizeof(list) / sizeof(list[0])};
     char error_text[URI_ERROR_BYTES];
+    uint64_t given = 0;
 
     memset(ret_query, 0, sizeof(*ret_query));
     if (req->query_at != SIZE_MAX &&
         !parameters_parse_texts(&parameters, req->path.base + req->query_at + 1,
                                 req->path.len - req->query_at - 1,
                                 h2o_mem_alloc_pool(&req->pool, req->path.len - req->query_at),
-                                ret_query, sizeof(*ret_query), NULL, error_text)) {
+                                ret_query, sizeof(*ret_query), &given, error_text)) {
         respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NOT_APPLIED);
         return false;
     }
+    ret_query->has_flags = (given & GIVEN_FLAGS) != 0;
     if (h2o_memis(req->method.base, req->method.len, H2O_STRLIT("DELETE")) &&
-        (ret_query->ttl_ms | ret_query->lease | ret_query->flags | ret_query->from) != 0) {
-        respond_error(req, loop, 400, "invalid_query", "ttl, lease, flags and from belong to a PUT",
-                      OUTCOME_NOT_APPLIED);
+        (ret_query->keep ||
+         (ret_query->ttl_ms | ret_query->lease | ret_query->flags | ret_query->from) != 0)) {
+        respond_error(req, loop, 400, "invalid_query",
+                      "keep, ttl, lease, flags and from belong to a PUT", OUTCOME_NOT_APPLIED);
         return false;
     }
     if ((ret_query->locked.n == 0) != (ret_query->token == 0)) {
@@ -129,23 +136,37 @@ static void request_id_read(h2o_req_t *req, struct loop *loop, struct kv_origin 
     origin->request_id = (struct kv_bytes){(const char *)id, sizeof(*id)};
 }
 
-static bool author_read(h2o_req_t *req, struct loop *loop, struct kv_origin *origin)
+static bool is_text(struct kv_bytes bytes)
 {
-    ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT(HEADER_AUTHOR), -1);
-    h2o_iovec_t author;
+    return utf8_prefix(bytes.at, bytes.n) == bytes.n && memchr(bytes.at, '\0', bytes.n) == NULL;
+}
+
+/* Browsers cannot send UTF-8 in a header, so it may be percent-encoded. A value that does not decode to a text,
+ * such as "100%", counts as it stands. False: the request was answered. */
+static bool text_read(h2o_req_t *req, struct loop *loop, const char *name, size_t bytes_max,
+                      struct kv_bytes *ret_text)
+{
+    const ssize_t i = h2o_find_header_by_str(&req->headers, name, strlen(name), -1);
+    char message[160];
 
     if (i == -1 || req->headers.entries[i].value.len == 0) {
         return true;
     }
-    author = req->headers.entries[i].value;
-    if (author.len > KV_AUTHOR_BYTES_MAX || utf8_prefix(author.base, author.len) < author.len) {
-        respond_error(req, loop, 400, "invalid_header",
-                      HEADER_AUTHOR " must be a text in UTF-8 of at most 64 bytes",
-                      OUTCOME_NOT_APPLIED);
-        return false;
+    const h2o_iovec_t value = req->headers.entries[i].value;
+    char *decoded = h2o_mem_alloc_pool(&req->pool, value.len);
+    const long n = uri_decode(value.base, value.len, decoded);
+    struct kv_bytes text = {decoded, (size_t)n};
+    if (n < 0 || !is_text(text)) {
+        text = (struct kv_bytes){value.base, value.len};
     }
-    origin->author = (struct kv_bytes){author.base, author.len};
-    return true;
+    if (text.n <= bytes_max && is_text(text)) {
+        *ret_text = text;
+        return true;
+    }
+    snprintf(message, sizeof(message), "%s must be a text in UTF-8 of at most %zu bytes%s", name,
+             bytes_max, is_text(text) ? "" : ": percent-encode it, as in Zo%C3%AB");
+    respond_error(req, loop, 400, "invalid_header", message, OUTCOME_NOT_APPLIED);
+    return false;
 }
 
 /* Adds the guard of If-Match, or of If-None-Match. What is not understood is refused: If-None-Match
@@ -196,7 +217,8 @@ bool change_read_origin(h2o_req_t *req, struct loop *loop, struct kv_origin *ret
 {
     *ret_origin = (struct kv_origin){0};
     request_id_read(req, loop, ret_origin);
-    return author_read(req, loop, ret_origin);
+    return text_read(req, loop, HEADER_AUTHOR, KV_AUTHOR_BYTES_MAX, &ret_origin->author) &&
+           text_read(req, loop, HEADER_NOTE, KV_NOTE_BYTES_MAX, &ret_origin->note);
 }
 
 /* A writer may learn the revision of its key, but no value, and nothing of other keys. */
@@ -297,6 +319,12 @@ static void write_submit(struct request *request, const struct change *change, s
     }
     op.lease = change->query.lease;
     op.expires_ms = change_expires_ms(change->query.ttl_ms);
+    if (change->query.keep) {
+        op.flags = change->query.flags; /* Not those of `from` */
+        op.keeps_flags = !change->query.has_flags;
+        op.keeps_lease = op.lease == 0;
+        op.keeps_expiry = op.expires_ms == 0;
+    }
     request_submit(request, kv_write_operation(write, &op, change->query.dry_run ? 0 : 1),
                    change_replied);
 }

@@ -12,7 +12,8 @@
 struct change_query {
     struct uri_query usual; /* Those of reads are accepted, and have no effect */
     uint64_t ttl_ms, lease, flags, from, token;
-    bool dry_run;
+    bool dry_run, keep;
+    bool has_flags;
     struct parameter_text locked; /* A key */
 };
 
@@ -27,7 +28,7 @@ struct change {
  * answered. */
 bool change_read(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len,
                  struct change *ret_change);
-/* Reads only who asks and the request's id, from the headers. */
+/* Reads only who asks, why, and the request's id, from the headers. */
 bool change_read_origin(h2o_req_t *req, struct loop *loop, struct kv_origin *ret_origin);
 /* Unix time from which on a key with that time to live is over. */
 uint64_t change_expires_ms(uint64_t ttl_ms);

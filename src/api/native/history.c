@@ -10,9 +10,9 @@
 #include "api/native/history.h"
 
 #include "api/native/access_check.h"
+#include "api/native/history_text.h"
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
-#include "base/utf8.h"
 #include "http/query.h"
 #include "http/respond.h"
 #include "json/stream.h"
@@ -23,9 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#define LIMIT_DEFAULT    100
 #define REPEATS_MAX      8
 #define VALUES_BYTES_MAX (4u << 20)
 
@@ -46,6 +44,7 @@ struct answer {
     h2o_generator_t generator;
     const char *key;
     size_t key_len;
+    bool with_values;
     struct history_versions found;
     const struct tiers_record *record; /* Not NULL: it has the value of the first version */
 
@@ -76,56 +75,28 @@ static struct answer *answer_new(struct request *request)
     memset(answer, 0, sizeof(*answer));
     answer->key = request->key;
     answer->key_len = request->key_len;
+    answer->with_values = asked_of(request)->query.values;
     return answer;
 }
 
 /* ---- JSON ---- */
 
-static void time_write(struct text *text, uint64_t time_ms)
-{
-    const time_t seconds = (time_t)(time_ms / 1000);
-    struct tm utc;
-    char time[64];
-
-    if (time_ms != 0 && gmtime_r(&seconds, &utc) != NULL) {
-        const size_t n = strftime(time, sizeof(time), "%Y-%m-%dT%H:%M:%S", &utc);
-        snprintf(time + n, sizeof(time) - n, ".%03uZ", (unsigned)(time_ms % 1000));
-        json_put_string(text, "time", time);
-    }
-}
-
-/* Writes a member, unless its string is empty. */
-static void member_write(struct text *text, const char *name, const void *string, size_t n)
-{
-    if (n > 0) {
-        json_put_stringn(text, name, string, utf8_prefix(string, n));
-    }
-}
-
 /* Writes a version up to its value. */
-static void version_write(struct text *text, const struct history_version *version, bool is_base64)
+static void version_write(struct text *text, const struct history_version *version)
 {
-    static const struct source unknown;
     const struct kv_row row = {.create_revision = version->created,
                                .version = version->version,
                                .flags = version->flags,
                                .expires_ms = version->expires_ms,
                                .claims = version->claims};
-    char from[SOURCE_TEXT_BYTES], numbers[ROW_NUMBERS_BYTES];
+    char numbers[ROW_NUMBERS_BYTES];
 
     json_object_begin(text, NULL);
     json_put_u64(text, "revision", version->revision);
-    time_write(text, version->time_ms);
-    member_write(text, "by", version->author, version->author_len);
-    member_write(text, "user", version->user, version->user_len);
-    if (memcmp(&version->source, &unknown, sizeof(unknown)) != 0) {
-        member_write(text, "from", from, source_text(&version->source, from));
-    }
+    history_text_origin(text, version->time_ms, &version->origin);
     text_add(text, numbers, (size_t)(row_numbers_write(numbers, &row) - numbers));
     if (version->deleted) {
         json_put_bool(text, "deleted", true);
-    } else {
-        json_put_raw(text, is_base64 ? "value_base64" : "value", "\"", 1);
     }
 }
 
@@ -146,16 +117,18 @@ static void part_open(struct answer *answer, size_t part)
         tail = "\",\"versions\":[";
     } else if (part <= found->n) {
         const struct history_version *version = &found->versions[part - 1];
-        version_write(head, version, answer->is_base64[part]);
-        value = version->value;
-        value_len = version->value_len;
-        tail = version->deleted ? part < found->n ? "}," : "}" : part < found->n ? "\"}," : "\"}";
+        version_write(head, version);
+        tail = part < found->n ? "}," : "}";
+        if (answer->with_values && !version->deleted) {
+            json_put_raw(head, answer->is_base64[part] ? "value_base64" : "value", "\"", 1);
+            value = version->value;
+            value_len = version->value_len;
+            tail = part < found->n ? "\"}," : "\"}";
+        }
     } else {
         json_array_end(head);
-        if (found->more) {
-            json_put_u64(head, "next", found->versions[found->n - 1].revision);
-        }
-        json_put_u64(head, "oldest", found->oldest);
+        history_text_reach(head, found->more ? found->versions[found->n - 1].revision : 0,
+                           found->oldest, found->oldest_ms);
     }
     answer->part = part;
     json_stream_open(&answer->stream, head->bytes, head->n, value, value_len, tail);
@@ -278,7 +251,7 @@ static bool present_add(struct answer *answer, const struct tiers_record *record
 
 static size_t limit_of(const struct uri_query *query)
 {
-    return query->limit != 0 ? query->limit : LIMIT_DEFAULT;
+    return query->limit != 0 ? query->limit : HISTORY_LIMIT_DEFAULT;
 }
 
 static void history_ask(struct request *request);
@@ -334,7 +307,7 @@ static void history_replied(struct request *request, const struct replica_operat
         answer_send(request, answer);
         return;
     }
-    request->peeks = method_is(request->req, "HEAD");
+    request->peeks = true;
     request->read_replied = record_replied;
     request_read(request);
 }
@@ -344,7 +317,7 @@ static void history_ask(struct request *request)
     const struct uri_query *query = &asked_of(request)->query;
     struct replica_operation *operation = replica_history_new(
         request->key, request->key_len, query->before != 0 ? query->before : UINT64_MAX,
-        limit_of(query), VALUES_BYTES_MAX);
+        limit_of(query), query->values ? VALUES_BYTES_MAX : 0);
 
     if (operation != NULL) {
         operation->history->gaps = true;

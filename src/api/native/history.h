@@ -1,10 +1,14 @@
-/* GET and HEAD /history/K: the versions of a key, the newest first. */
+/* GET and HEAD /history/K and /history?prefix=P: the versions of a key, and the revisions that have changed a
+ * prefix. The newest come first. Neither counts as an access. */
 #ifndef TIERKV_API_NATIVE_HISTORY_H
 #define TIERKV_API_NATIVE_HISTORY_H
 
 #include "front/request.h"
 
+#define HISTORY_LIMIT_DEFAULT 100
+
 /* `path` is the part after "/history/" as the client sent it, without the query. */
 void history_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
+void history_prefix_endpoint(h2o_req_t *req, struct loop *loop);
 
 #endif

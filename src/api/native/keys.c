@@ -313,11 +313,9 @@ static bool post_is_taken(h2o_req_t *req, struct loop *loop,
     return !redirected(req, loop);
 }
 
-bool write_is_taken(h2o_req_t *req, struct loop *loop)
+bool txn_is_taken(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
-    struct uri_query query;
-
-    return post_is_taken(req, loop, query_read, &query);
+    return post_is_taken(req, loop, query_read_txn, ret_query);
 }
 
 /* Sets all keys at once. */

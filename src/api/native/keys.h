@@ -15,9 +15,9 @@ void key_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t pa
  * is then answered. */
 bool key_decode(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len,
                 const char **ret_key, size_t *ret_key_len);
-/* Whether a POST with a JSON body can be taken here: its type and size, and no parameters. If not, the
+/* Whether a POST /txn can be taken here: its query, and the type and size of its body. If not, the
  * request was answered, perhaps with a redirect. */
-bool write_is_taken(h2o_req_t *req, struct loop *loop);
+bool txn_is_taken(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
 bool method_is(const h2o_req_t *req, const char *name);
 /* Refuses If-Match and its like where they are not checked, because the client relies on them. True: the
  * request was answered. */

@@ -14,10 +14,16 @@
 
 #define ANSWER_BYTES_MAX (32u << 20)
 
+enum mode {
+    MODE_TXN,
+    MODE_DRY_RUN,
+    MODE_ROWS, /* See txn_rows_endpoint() */
+};
+
 /* In the request's pool. */
 struct run {
     struct runner runner; /* First */
-    bool rows;            /* See txn_rows_endpoint() */
+    enum mode mode;
 };
 
 /* ---- The answer ---- */
@@ -52,7 +58,10 @@ static void answer(struct run *run)
     (void)text_room(&text, call->txn.answer_bytes + 128);
     json_object_begin(&text, NULL);
     json_put_u64(&text, "revision", call->revision);
-    if (!run->rows) {
+    if (run->mode == MODE_DRY_RUN) {
+        json_put_bool(&text, "succeeded", whole->succeeded);
+        json_put_bool(&text, "dry_run", true);
+    } else if (run->mode == MODE_TXN) {
         json_put_bool(&text, "succeeded", whole->succeeded);
         json_array_begin(&text, "results");
         for (size_t i = 0; i < whole->n_answers; i++) {
@@ -113,7 +122,7 @@ static bool is_direct(const struct kv_branch *branch, bool *ret_has_token)
     return direct;
 }
 
-static void run_new(h2o_req_t *req, struct loop *loop, bool rows)
+static void run_new(h2o_req_t *req, struct loop *loop, enum mode mode)
 {
     struct kv_branch_options options = {
         .txn = {.bytes_max = ANSWER_BYTES_MAX, .encoded_bytes = encoded_bytes}};
@@ -126,7 +135,7 @@ static void run_new(h2o_req_t *req, struct loop *loop, bool rows)
         return;
     }
     struct kv_call *call = &run->runner.call;
-    struct kv_branch *branch = (rows ? txn_body_read_rows : txn_body_read)(
+    struct kv_branch *branch = (mode == MODE_ROWS ? txn_body_read_rows : txn_body_read)(
         &call->arena, req->entity.base, req->entity.len, call->value_bytes_max, &error);
     if (branch != NULL) {
         options.is_direct = is_direct(branch, &has_token);
@@ -142,7 +151,11 @@ static void run_new(h2o_req_t *req, struct loop *loop, bool rows)
                       error.message, OUTCOME_NOT_APPLIED);
         return;
     }
-    run->rows = rows;
+    if (mode == MODE_DRY_RUN) {
+        options.is_dry = call->peeks = true;
+        options.txn.origin = (struct kv_origin){0}; /* A repetition checks again */
+    }
+    run->mode = mode;
     call->context = branch;
     kv_branch(call, branch, &options);
     runner_run(&run->runner);
@@ -150,12 +163,14 @@ static void run_new(h2o_req_t *req, struct loop *loop, bool rows)
 
 void txn_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    if (write_is_taken(req, loop)) {
-        run_new(req, loop, false);
+    struct uri_query query;
+
+    if (txn_is_taken(req, loop, &query)) {
+        run_new(req, loop, query.dry_run ? MODE_DRY_RUN : MODE_TXN);
     }
 }
 
 void txn_rows_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    run_new(req, loop, true);
+    run_new(req, loop, MODE_ROWS);
 }

@@ -191,9 +191,10 @@ static bool condition_read(const struct place *place, const struct body_object *
 static bool put_read(const struct place *place, const struct body_object *object,
                      struct kv_put *put)
 {
-    static const char *const names[] = {"put",   "put_base64", "value", "value_base64",
-                                        "flags", "lease",      "ttl",   NULL};
+    static const char *const names[] = {
+        "put", "put_base64", "value", "value_base64", "flags", "lease", "ttl", "keep", NULL};
     uint64_t lease = 0, ttl_ms = 0;
+    bool keeps = false;
 
     if (!only(place, object, names) || !key_valid(place, put->key) ||
         !bytes_find(place, object, "value", false, &put->value)) {
@@ -207,7 +208,11 @@ static bool put_read(const struct place *place, const struct body_object *object
     const bool is_valid = (put->value.at != NULL || refuse(place, "a put needs a value")) &&
                           number_find(place, object, "flags", &put->flags) &&
                           number_find(place, object, "lease", &lease) &&
-                          ttl_find(place, object, &ttl_ms);
+                          ttl_find(place, object, &ttl_ms) &&
+                          flag_find(place, object, "keep", &keeps);
+    put->sets_flags = !keeps || body_object_find(object, "flags") != NULL;
+    put->keeps_lease = keeps && body_object_find(object, "lease") == NULL;
+    put->keeps_expiry = keeps && ttl_ms == 0;
     put->lease = (int64_t)lease;
     put->expires_ms = change_expires_ms(ttl_ms);
     return is_valid;
@@ -225,7 +230,7 @@ static bool operation_read(const struct place *place, const struct body_object *
         return false;
     }
     if (key.at != NULL) {
-        *op = (struct kv_op){.type = KV_PUT, .put = {.key = key, .sets_flags = true}};
+        *op = (struct kv_op){.type = KV_PUT, .put.key = key};
         return put_read(place, object, &op->put);
     }
     if (!bytes_find(place, object, "delete", true, &key) ||

@@ -1,0 +1,109 @@
+/* See history.h: translates to kv_revisions() and back. Runs on the loop's thread. */
+#include "api/native/history.h"
+
+#include "api/native/call.h"
+#include "api/native/history_text.h"
+#include "api/native/list_query.h"
+#include "api/native/row.h"
+#include "http/respond.h"
+#include "kv/revisions.h"
+#include "json/writer.h"
+
+/* In the request's pool. */
+struct run {
+    struct runner runner; /* First */
+    struct kv_revisions asked;
+};
+
+/* As an event of a watch. */
+static void change_write(struct text *text, const struct history_change *change, bool with_value)
+{
+    const struct kv_row row = {.key = {change->key, change->key_len},
+                               .value = {change->value, change->value_len},
+                               .create_revision = change->created,
+                               .mod_revision = change->revision,
+                               .version = change->version,
+                               .flags = change->flags,
+                               .expires_ms = change->expires_ms,
+                               .claims = change->claims};
+
+    json_object_begin(text, NULL);
+    json_put_string(text, "type", change->deleted ? "delete" : "put");
+    row_write(text, &row, with_value && !change->deleted);
+    json_object_end(text);
+}
+
+static void revisions_write(struct text *text, const struct history_changes *found)
+{
+    const struct history_revisions *back = found->back;
+
+    json_object_begin(text, NULL);
+    json_array_begin(text, "revisions");
+    for (size_t i = 0; i < back->n; i++) {
+        const struct history_revision *revision = &back->revisions[i];
+        json_object_begin(text, NULL);
+        json_put_u64(text, "revision", revision->revision);
+        history_text_origin(text, revision->time_ms, &revision->origin);
+        json_array_begin(text, "changes");
+        for (size_t k = 0; k < revision->n; k++) {
+            change_write(text, &found->changes[revision->first + k], back->with_values);
+        }
+        json_array_end(text);
+        if (revision->n_left_out > 0) {
+            json_put_u64(text, "more", revision->n_left_out);
+        }
+        json_object_end(text);
+    }
+    json_array_end(text);
+    history_text_reach(text, back->next, found->oldest, back->oldest_ms);
+    json_object_end(text);
+}
+
+static void done(struct runner *runner)
+{
+    if (!native_call_failed(runner, false)) {
+        native_call_answer(runner, h2o_iovec_init("", 0), blob_retain(runner->call.page.blob),
+                           h2o_iovec_init("\n", 1));
+    }
+}
+
+void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    enum { GIVEN_PREFIX = 1, GIVEN_MAX_STALE = 2 };
+    static const struct parameter list[] = {
+        LIST_PREFIX,
+        LIST_MAX_STALE,
+        LIST_LEVEL,
+        LIST_PEEK,
+        {"before", PARAMETER_NUMBER, LIST_MEMBER(revision), 1, UINT64_MAX, "a revision"},
+        {"limit", PARAMETER_NUMBER, LIST_MEMBER(limit), 1, URI_LIMIT_MAX,
+         "a number from 1 to 1000"},
+        {.name = "values", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(values)},
+    };
+    static const struct parameter_list parameters = {
+        "prefix, before, limit, values, peek, level and max_stale", list,
+        sizeof(list) / sizeof(list[0])};
+    struct list_query query;
+    uint64_t given;
+
+    if (!list_query_read(&parameters, req, loop, &query, &given)) {
+        return;
+    }
+    if ((given & GIVEN_PREFIX) == 0) {
+        respond_error(req, loop, 400, "invalid_query",
+                      "name a key or a prefix: /history/KEY or /history?prefix=P", OUTCOME_NONE);
+        return;
+    }
+    query.usual.stale_bounded = (given & GIVEN_MAX_STALE) != 0;
+    struct run *run = native_call_new(req, loop, &query.usual, sizeof(*run), done);
+    if (run != NULL) {
+        run->asked =
+            (struct kv_revisions){.prefix = {query.prefix.bytes, query.prefix.n},
+                                  .before = query.revision != 0 ? query.revision : UINT64_MAX,
+                                  .limit = query.limit != 0 ? query.limit : HISTORY_LIMIT_DEFAULT,
+                                  .values = query.values,
+                                  .encode = revisions_write};
+        kv_revisions(&run->runner.call, &run->asked);
+        runner_run(&run->runner);
+    }
+}

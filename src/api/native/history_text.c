@@ -1,0 +1,53 @@
+/* See history_text.h. */
+#include "api/native/history_text.h"
+
+#include "base/utf8.h"
+#include "json/writer.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+static void time_write(struct text *text, const char *name, uint64_t time_ms)
+{
+    const time_t seconds = (time_t)(time_ms / 1000);
+    struct tm utc;
+    char time[64];
+
+    if (time_ms != 0 && gmtime_r(&seconds, &utc) != NULL) {
+        const size_t n = strftime(time, sizeof(time), "%Y-%m-%dT%H:%M:%S", &utc);
+        snprintf(time + n, sizeof(time) - n, ".%03uZ", (unsigned)(time_ms % 1000));
+        json_put_string(text, name, time);
+    }
+}
+
+/* Writes a member, unless its string is empty. */
+static void member_write(struct text *text, const char *name, const void *string, size_t n)
+{
+    if (n > 0) {
+        json_put_stringn(text, name, string, utf8_prefix(string, n));
+    }
+}
+
+void history_text_origin(struct text *text, uint64_t time_ms, const struct history_origin *origin)
+{
+    static const struct source unknown;
+    char from[SOURCE_TEXT_BYTES];
+
+    time_write(text, "time", time_ms);
+    member_write(text, "by", origin->author, origin->author_len);
+    member_write(text, "note", origin->note, origin->note_len);
+    member_write(text, "user", origin->user, origin->user_len);
+    if (memcmp(&origin->source, &unknown, sizeof(unknown)) != 0) {
+        member_write(text, "from", from, source_text(&origin->source, from));
+    }
+}
+
+void history_text_reach(struct text *text, uint64_t next, uint64_t oldest, uint64_t oldest_ms)
+{
+    if (next != 0) {
+        json_put_u64(text, "next", next);
+    }
+    json_put_u64(text, "oldest", oldest);
+    time_write(text, "oldest_time", oldest_ms);
+}
