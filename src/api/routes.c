@@ -48,6 +48,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/key"),                                .rights = RIGHT_WRITE,   .handler = keys_endpoint},
     {ROUTE_AT("/txn"),             .methods = "POST", .rights = TXN_RIGHTS,    .handler = txn_endpoint},
     {ROUTE_AT("/watch"),           .methods = READS,  .rights = RIGHT_WATCH,   .handler = watch_endpoint},
+    {ROUTE_AT("/history"),         .methods = READS,  .rights = RIGHT_READ,    .handler = history_prefix_endpoint},
     {ROUTE_BELOW("/history/"),     .methods = READS,  .rights = RIGHT_READ,    .rest_handler = history_endpoint},
     {ROUTE_BELOW("/lock/"),  .methods = "POST, DELETE", .rights = RIGHT_LOCK,  .rest_handler = lock_endpoint},
     {ROUTE_AT("/lock"),            .methods = READS,  .rights = RIGHT_READ | RIGHT_LOCK, .handler = list_locks_endpoint},

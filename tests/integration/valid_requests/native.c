@@ -20,12 +20,12 @@ const struct word native_words[] = {
     {"wait", "0ms|1ms|30ms|300ms|2s|10m"},
     {"level", "~(level=(default|consistent|stale)&|level=stale&max_stale=(1ms|10s)&)"},
     {"change", "~(~(dry_run&)~(locked=$lock&token=$fence&))"},
-    {"author", "~(tierkv-by: ann\n)~(idempotency-key: (0|1|2|3)(0|1|2|3)\n)"},
+    {"author", "~(tierkv-by: ann\n)~(tierkv-note: why\n)~(idempotency-key: (0|1|2|3)(0|1|2|3)\n)"},
     {"conditions", "$author~(if-match: '@'\n|if-none-match: '@'\n|if-(none-|)match: \\*\n)"},
     {"watch", "/watch?(key=$key|prefix=$prefix)&(after=@&|after=@&|initial=true&|)~(wait=$wait)"},
     {"if", "{('key':'$key'|'key_base64':<$key>),~('not':$flag,)('revision':@|'created':@|'version':(0|1|2)|"
            "'value':'$small'|'value_base64':<$small>|'exists':(true|false)|'lease':'$own_lease'|'token':$fence)},"},
-    {"then", "{^(('put':'$key'|'put_base64':<$key>),('value':'$value'|'value_base64':<$small>),~('flags':7,)"
+    {"then", "{^(('put':'$key'|'put_base64':<$key>),('value':'$value'|'value_base64':<$small>),~('flags':7,)~('keep':$flag,)"
              "~('ttl':'$ttl'|'lease':'$own_lease')|'delete':'$key'|'delete_base64':<$key>|"
              "'delete':'$folder/','prefix':true)},|{('get':'$key'|'get_base64':<$key>)},"},
     {"member", "{'id':'spare','httpAddr':'$spare','raftAddr':'$spare'}"},
@@ -38,7 +38,7 @@ const struct word native_words[] = {
 };
 
 const struct generator native_generators[] = {
-    {60, "PUT /key/$key?$change~(ttl=(20ms|$ttl)&|lease=$own_lease&)~(flags=(1|18446744073709551615))", "$value",
+    {60, "PUT /key/$key?$change~(keep&)~(ttl=(20ms|$ttl)&|lease=$own_lease&)~(flags=(1|18446744073709551615))", "$value",
      .headers = "$conditions"},
     {10, "PUT /key/cold/(0|1|2|3|4|5|6|7)(0|1|2|3)", "#70000"}, /* More than memory and warm tier hold */
     {4, "PUT /key/$key?from=@", .headers = "$conditions"},
@@ -52,10 +52,10 @@ const struct generator native_generators[] = {
     {8, "^(GET|HEAD) /key/$key?$level~(raw&|meta&)^(after=(0|@)&|)wait=$wait", NULL, WAITS, "~(if-none-match: '@'\n)"},
     {12, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|2|10000)&)~(values=false&)~(details&)~(delimiter=/&)~(revision=@)"},
     {6, "GET /key?limit=(1|2)&(prefix=$folder/&values=$flag&~(delimiter=/)|prefix=&values=false|next=$next)"},
-    {6, "^(GET|HEAD) /history/$key?$level~(limit=(1|1000)&)~(before=@)"},
+    {6, "^(GET|HEAD) /history(/$key?|?prefix=$prefix&)$level~(values=false&)~(limit=(1|1000)&)~(before=@)"},
     {8, "^(GET|HEAD) $watch", NULL, WAITS},
     {10, "^(GET|HEAD) $watch", NULL, WAITS, "accept: text/event-stream\n~(last-event-id: @\n)"},
-    {15, "POST /txn", "{'if':[~(*($if))],'then':[$then~(*($then))],~('else':[*($then)])}", .headers = "$author"},
+    {15, "POST /txn~(?dry_run)", "{'if':[~(*($if))],'then':[$then~(*($then))],~('else':[*($then)])}", .headers = "$author"},
 
     {3, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|1000)&)~(details&)~(in=(keys|values)&~(cold&))contains=(a|0|%FF)"},
     {2, "^(GET|HEAD) /lock?~(prefix=$prefix&)~(level=stale&)~(limit=(1|1000))"},
