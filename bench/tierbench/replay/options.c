@@ -65,7 +65,7 @@ static bool is_prefix(const char *text)
     const size_t n =
         strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_-");
 
-    return text[n] == '\0' && n <= REPLAY_PREFIX_BYTES_MAX;
+    return n <= REPLAY_PREFIX_BYTES_MAX && text[n] == '\0';
 }
 
 static int derive_fields(struct replay_options *options)
