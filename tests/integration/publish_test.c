@@ -174,7 +174,8 @@ static void a_prefix_lists_its_revisions_newest_first(void **state)
     OK("DELETE", "/key?prefix=p/99", NULL, "tierkv-note: one");
     has("'deleted':1");
     GET("/history?prefix=p/&limit=1");
-    has("'note':'one','changes':[{'type':'delete','key':'p/99','revision':");
+    has("'note':'one'");
+    has("'changes':[{'type':'delete','key':'p/99','revision':");
     GET(with_number("/history?prefix=p/&before=", number_after("'next':"), ""));
     has("'changes':[{'type':'put','key':'p/0','value':'v',");
     has("'more':3}],'oldest':1,'oldest_time':'2");
