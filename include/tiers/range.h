@@ -74,7 +74,8 @@ struct tiers_range {
 
     void *operation_; /* For the engine */
 
-    struct tiers_range_options options; /* The caller fills them in, too */
+    struct tiers_range_options
+        options; /* The caller fills them in, except for tiers_reader_range */
 };
 
 /* Reads a page. Always answers later, on the thread of the reader, which it never blocks. Does not
@@ -82,10 +83,12 @@ struct tiers_range {
  * 0; TIERS_BUSY: too many reads are in progress;
  * TIERS_INVALID; TIERS_NO_MEMORY. */
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
+/* The same, with range->options. */
+int tiers_reader_range_with_options(struct tiers_reader *reader, struct tiers_range *range);
 /* The same for a page that must not wait for the cold disk, nor behind pages that do. If only that disk
- * has one of its values, `done` gets TIERS_PENDING and no rows: ask again with tiers_reader_range. */
+ * has one of its values, `done` gets TIERS_PENDING and no rows: ask again with the call above. */
 int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range);
-/* Cancels either: `done` will not run, and `range` may be freed after the call. */
+/* Cancels any of them: `done` will not run, and `range` may be freed after the call. */
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range);
 
 #ifdef __cplusplus

@@ -289,8 +289,9 @@ static bool page_read(struct runner *runner)
     runner->page_bytes = bytes;
     range->done = page_done;
     range->owner = runner;
-    call->status = runner->has_cold_turn ? tiers_reader_range(runner->loop->reader, range)
-                                         : tiers_reader_range_warm(runner->loop->reader, range);
+    call->status = runner->has_cold_turn
+                       ? tiers_reader_range_with_options(runner->loop->reader, range)
+                       : tiers_reader_range_warm(runner->loop->reader, range);
     if (call->status == 0) {
         return false;
     }

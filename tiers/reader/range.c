@@ -302,6 +302,13 @@ static int range_begin(struct tiers_reader *reader, struct tiers_range *range, b
 
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
 {
+    range->options =
+        (struct tiers_range_options){0}; /* Programs for release 0.2 leave them unset */
+    return tiers_reader_range_with_options(reader, range);
+}
+
+int tiers_reader_range_with_options(struct tiers_reader *reader, struct tiers_range *range)
+{
     return range_begin(reader, range, range->values && !range->options.skips_cold);
 }
 
