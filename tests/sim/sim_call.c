@@ -146,6 +146,7 @@ static void page_read(struct sim_call *run)
                                .to_len = range->to_len};
     struct page page = {0};
 
+    page_options_set(&query, &range->options);
     memcpy(query.from, range->from_len > 0 ? range->from : "", range->from_len);
     memcpy(query.to, range->to_len > 0 ? range->to : "", range->to_len);
     run->call.status = page_get(run->call.tiers, &query, &page);
