@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define VERSION_OF_LONG_KEYS 2
+#define VERSION_OF_LONG_KEYS 2 /* Also of notes and `keep` */
 
 unsigned cluster_version_of_release(const char *release)
 {
@@ -142,19 +142,23 @@ static bool has_long_key(const struct replica_operation *write)
 
 /* A follower leaves the decision to its leader, unless that may be too old to read the command. At
  * cluster version 0 it passes nothing on. */
-static int long_key_check(const struct replica *replica)
+static int early_check(const struct replica *replica, int refusal)
 {
     if (!driver_is_leader(&replica->driver)) {
         const bool may_be_old = version_of_all(replica) < VERSION_OF_LONG_KEYS;
-        return may_be_old && state_cluster_version(replica->state) > 0 ? REPLICA_KEY_TOO_EARLY : 0;
+        return may_be_old && state_cluster_version(replica->state) > 0 ? refusal : 0;
     }
-    return change_term_established(replica) ? REPLICA_KEY_TOO_EARLY : REPLICA_NO_LEADER;
+    return change_term_established(replica) ? refusal : REPLICA_NO_LEADER;
 }
 
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
 {
     if (version_ahead(replica) < VERSION_OF_LONG_KEYS && has_long_key(write)) {
-        return long_key_check(replica);
+        return early_check(replica, REPLICA_KEY_TOO_EARLY);
+    }
+    if (version_ahead(replica) < VERSION_OF_LONG_KEYS &&
+        command_notes_or_keeps(write->command, write->command_bytes)) {
+        return early_check(replica, REPLICA_TOO_EARLY);
     }
     unsigned type = *(const unsigned char *)write->command;
     if (type <= COMMAND_CLUSTER_VERSION || version_ahead(replica) > 0 ||

@@ -1,4 +1,5 @@
-/* A member of release 0.2 would stop at a long key, so none enters the log while there is such a member. */
+/* A member of release 0.2 would stop at a long key, a note or `keep`. So none enters the log while there is such a
+ * member. */
 #include "unit/replica/nodes_fixture.h"
 
 #include "grants/change.h"
@@ -38,6 +39,23 @@ static int role_set(struct node *node, size_t n)
     return submit_free(node, replica_grant_new(&change));
 }
 
+static int op_submit(struct node *node, const struct command_op *op)
+{
+    return submit_free(node, replica_command_new(COMMAND_TXN, op, 1));
+}
+
+static void expect_note_and_keep(struct fixture *fixture, int expected)
+{
+    static const struct command_op ops[] = {
+        {.type = COMMAND_OP_NOTE, .key = "why", .key_len = 3},
+        {.type = COMMAND_OP_PUT, .options = COMMAND_KEEP_EXPIRY, .key = "a", .key_len = 1}};
+    for (size_t i = 0; i < 2 * VOTERS; i++) {
+        int status;
+        WAIT_UNTIL((status = op_submit(&fixture->nodes[i / 2], &ops[i % 2])) != REPLICA_NO_LEADER);
+        assert_int_equal(status, expected);
+    }
+}
+
 static void long_keys_begin_once_no_member_runs_release_0_2(void **state)
 {
     static int (*const writes[])(struct node *, size_t) = {key_put, range_delete, role_set};
@@ -58,6 +76,7 @@ static void long_keys_begin_once_no_member_runs_release_0_2(void **state)
             assert_int_equal(status, REPLICA_KEY_TOO_EARLY);
         }
     }
+    expect_note_and_keep(fixture, REPLICA_TOO_EARLY);
 
     node_stop(old);
     old->version = "0.3.0";
@@ -66,6 +85,7 @@ static void long_keys_begin_once_no_member_runs_release_0_2(void **state)
     for (size_t i = 0; i < 3; i++) {
         WAIT_UNTIL(writes[i](&fixture->nodes[i], 512) == 0);
     }
+    expect_note_and_keep(fixture, 0);
     wait_for_agreement(fixture);
 }
 
