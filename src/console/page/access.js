@@ -27,8 +27,10 @@ function finding({users, roles, enabled}) {
   const full = roles.filter(({allow}) => allow.includes('admin')).map(({name}) => name);
   const admins = users.filter(user => user.roles.some(role => full.includes(role))).length;
   if (enabled) {
+    const isPublic = users.some(user => user.name === 'anonymous' && user.roles.length);
     return [h('h1', null, `${plural(users.length, 'user has', 'users have')} access`),
-      h('p', null, `${plural(admins, 'is an administrator', 'are administrators')}. Changes apply at once.`)];
+      h('p', null, `${plural(admins, 'is an administrator', 'are administrators')}. Changes apply at once.`,
+        isPublic && ' Everybody has the roles of the user anonymous, without signing in.')];
   }
   return [h('h1', null, 'Rights are ', h('em.care', null, 'not checked')), h('p', null, 'To turn on the checks, ',
     admins ? ['run ', h('code', null, 'tierkv auth enable'), '.'] : 'add a user with the role root.')];

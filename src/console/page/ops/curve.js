@@ -11,7 +11,7 @@ import {BOTTOM, gridLine, LEFT, polyline, roundStep, TOP} from './chart.js';
 
 // A smaller gain is within the error of the sample, and no reason to change the policy.
 const GAIN_MIN = 0.002;
-const [RIGHT, LABEL_WIDTH] = [10, 64];
+const [RIGHT, LABEL_WIDTH, FLAG_WIDTH] = [20, 60, 48];
 
 /** @param {Point[]} points */
 export const policiesOf = points => Object.keys(points[0].hit_rate);
@@ -47,10 +47,13 @@ export const drawCurve = (points, now, asked) => (width, height) => {
   const line = (kind, policy) => h(`path.stroke.${kind}`,
     {d: `M${polyline(points.map(point => [x(point.hot_bytes), y(point.hit_rate[policy])]))}`},
     h('title', null, policy));
-  /** @param {string} kind @param {Choice} choice @param {string} label */
-  const pin = (kind, choice, label) => h(`g.${kind}`, {transform: `translate(${x(choice.size)})`},
-    h('line.pin', {y1: TOP - 6, y2: floor}), h('text.flag.middle', {y: TOP - 12}, label),
+  /** @param {string} kind @param {Choice} choice @param {string} label @param {number} dx */
+  const pin = (kind, choice, label, dx) => h(`g.${kind}`, {transform: `translate(${x(choice.size)})`},
+    h('line.pin', {y1: TOP - 6, y2: floor}), h('text.flag.middle', {dx, y: TOP - 12}, label),
     h('circle', {cy: y(hitRate(points, choice)), r: 6}));
+  // The labels of two close pins move apart.
+  const apart = x(asked.size) - x(now.size);
+  const shift = (apart < 0 ? -1 : 1) * Math.max(0, FLAG_WIDTH - Math.abs(apart)) / 2;
   const sizes = Array.from({length: Math.round(doublings) + 1}, (_, i) => least * 2 ** i);
   const every = Math.ceil(LABEL_WIDTH / (x(2 * least) - LEFT));
   return [
@@ -59,8 +62,8 @@ export const drawCurve = (points, now, asked) => (width, height) => {
     policiesOf(points).map(policy => line('other', policy)),
     line('ink', now.policy),
     line('bold.hot', asked.policy),
-    pin('ink', now, Math.abs(x(now.size) - x(asked.size)) > 42 ? 'Now' : ''),
-    pin('hot', asked, 'What if'),
+    pin('ink', now, 'Now', -shift),
+    pin('hot', asked, 'What if', shift),
   ];
 };
 

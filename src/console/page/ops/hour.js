@@ -97,6 +97,8 @@ export function hourCard(classes, title, source, plot) {
   return card(classes, title, aside, panel(source, 'monitor', hour => {
     if (hour.steps.length < 2) return empty('The chart begins 20 seconds after the node has started.');
     const layers = plot.layers(hour.steps);
+    const measured = layers.some(({of}) => hour.steps.some(step => of(step) !== undefined));
+    if (!measured) return empty(`${hour.node} had nothing to measure in the last hour.`);
     return [chart.show(draw(hour, layers, plot), () => tabulate(hour.steps, layers, plot)),
       !plot.stacked && lineLegend(layers)];
   }));

@@ -13,7 +13,7 @@ import {readRates} from './tiers.js';
 const CERTIFICATE_WARNING_MS = 30 * 86400e3;
 const FREE_SHARE_MIN = 0.1;
 /** @type {Record<string, string>} */
-const ROLES = {voter: 'Follower', observer: 'Observer', spare: 'Joining'};
+const ROLES = {voter: 'Voter', observer: 'Observer', spare: 'Joining'};
 
 /** @param {{free_bytes: number, size_bytes: number} | undefined} disk */
 function freeSpace(disk) {
@@ -49,13 +49,14 @@ function progress({leader, report, stale, trouble, lag, matchIndex = 0, lastCont
 /** @param {Node} node @param {Node[]} nodes @param {() => unknown} changed */
 function nodeCard(node, nodes, changed) {
   const {id, leader, report, role, stale, trouble} = node;
+  const roleName = role === 'voter' && !trouble ? 'Follower' : ROLES[role];
   const [state, remark, share] = progress(node);
   /** @param {Parameters<typeof changeMember>[0]} action */
   const entry = action => h('button', {click: () => changeMember(action, node, nodes).then(changed)}, `${action}…`);
   return h(`section.card.node.${trouble ? 'ill' : ''}`, {'aria-label': id, 'data-id': id},
     h('div.row', null,
       h('h3', null, h('a', {href: link('overview', id)}, id)),
-      leader ? h('span.tag.strong', null, 'Leader') : h('span.tag', null, ROLES[role]),
+      leader && !trouble?.silent ? h('span.tag.strong', null, 'Leader') : h('span.tag', null, roleName),
       h('span.push', null, trouble ? warning(trouble.label) : success('Ready')),
       may('admin') && menu(`Actions for ${id}`, icon('more'),
         role === 'voter' && entry('Demote'), role === 'observer' && entry('Promote'), entry('Remove'))),

@@ -1,6 +1,6 @@
 // The measured part of the Overview: what each tier holds, what moves, and each tier's share of reads and waiting.
 import {h} from '../dom.js';
-import {bytes, micros, percent, sampled, short} from '../format.js';
+import {bytes, micros, percent, plural, sampled, short} from '../format.js';
 import {icon, mark, MEDIUM, table, TIERS} from '../widgets.js';
 import {shares, sum} from './chart.js';
 
@@ -29,7 +29,10 @@ const rough = share => percent(share, share % 1 && Math.abs(share - 0.5) > 0.49 
 
 /** @param {Tiers} tiers @param {number} span the index of the time window */
 export function finding(tiers, span) {
-  if (!keysOf(tiers)) return [h('h1', null, 'This node holds no keys yet')];
+  if (!keysOf(tiers)) {
+    return [h('h1', null, 'This node holds no keys yet'),
+      h('p', null, 'Often read values will stay in memory, and rarely read ones will move to the hard disk.')];
+  }
   const [reads, moves] = [tiers.reads.recent[span], tiers.moves[span]];
   const rates = readRates(reads);
   const waits = shares(waiting(reads));
@@ -48,7 +51,7 @@ function level(tier, fill) {
   const room = fill.budget_bytes ?? fill.disk_bytes;
   return h('div.tier', null,
     h('div.row', null, mark(tier), h('h3', null, MEDIUM[tier]),
-      h('span.muted', null, `${short(fill.keys)} ${fill.keys === 1 ? 'key' : 'keys'}`),
+      h('span.muted', null, fill.keys < 1e5 ? plural(fill.keys, 'key') : `${short(fill.keys)} keys`),
       h('span.push', null, h('b', null, bytes(fill.bytes)), !!room && h('span.muted', null, ` of ${bytes(room)}`))),
     h('div.gauge', null, fill.bytes > 0 && h(`i.${tier}`, {'--w': room ? fill.bytes / room : 0})));
 }
