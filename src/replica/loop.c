@@ -352,6 +352,7 @@ static void driver_failed(void *context, const char *reason)
     forward_client_abandon(replica, REPLICA_STOPPED);
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_STOPPED);
+    mail_abandon(replica);
     status_publish(replica);
     log_error("raft stopped", LOG_TEXT("reason", reason));
     if (replica->options.on_failed != NULL) {
@@ -462,6 +463,12 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
     case REPLICA_LEASE_RENEW:
     case REPLICA_LEASE_GET:
         leases_take(replica, operation);
+        break;
+    case REPLICA_ASK:
+        mail_ask(replica, operation);
+        break;
+    case REPLICA_ANSWER:
+        queue_return(replica, operation, 0);
         break;
     case REPLICA_JOIN:
     case REPLICA_REMOVE:
@@ -588,6 +595,7 @@ static void begin_stop(struct replica *replica)
     forward_client_abandon(replica, REPLICA_SHUTDOWN);
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_SHUTDOWN);
+    mail_abandon(replica);
     transfer_serve_stop(replica);
     transfer_fetch_stop(replica);
     driver_stop(&replica->driver);

@@ -151,13 +151,19 @@ static bool join_valid(const struct replica_join *join)
            address_parse(join->raft_address, &address);
 }
 
-struct replica_operation *replica_change_new(enum replica_operation_type type,
-                                             struct replica_change *change)
+bool operation_change_is_valid(enum replica_operation_type type,
+                               const struct replica_change *change)
 {
     bool joins = type == REPLICA_JOIN || type == REPLICA_REPLACE;
     bool may_be_empty = type == REPLICA_TRANSFER && change->name[0] == '\0';
-    if ((joins && !join_valid(&change->join)) ||
-        (type != REPLICA_JOIN && !may_be_empty && !identity_name_valid(change->name))) {
+    return (!joins || join_valid(&change->join)) &&
+           (type == REPLICA_JOIN || may_be_empty || identity_name_valid(change->name));
+}
+
+struct replica_operation *replica_change_new(enum replica_operation_type type,
+                                             struct replica_change *change)
+{
+    if (!operation_change_is_valid(type, change)) {
         return NULL;
     }
     struct replica_operation *operation = operation_new(type);
@@ -165,6 +171,19 @@ struct replica_operation *replica_change_new(enum replica_operation_type type,
         operation->change = change;
     }
     change->detail[0] = '\0';
+    return operation;
+}
+
+struct replica_operation *replica_ask_new(const char *member, const void *question, size_t bytes)
+{
+    struct replica_operation *operation = operation_new(REPLICA_ASK);
+    if (operation == NULL || (operation->message = malloc(bytes)) == NULL) {
+        free(operation);
+        return NULL;
+    }
+    memcpy(operation->message, question, bytes);
+    operation->message_bytes = bytes;
+    operation->asked = identity_raft_id(member);
     return operation;
 }
 
@@ -272,6 +291,8 @@ void replica_operation_free(struct replica_operation *operation)
         free(operation->changes);
     } else if (operation->type == REPLICA_LEASE_RENEW || operation->type == REPLICA_LEASE_GET) {
         lease_free(operation->lease);
+    } else if (operation->type == REPLICA_ASK || operation->type == REPLICA_ANSWER) {
+        free(operation->message);
     }
     free(operation);
 }

@@ -62,6 +62,8 @@ enum replica_operation_type {
     REPLICA_CHANGES,     /* Find all changes of a range of keys after a revision, if applied */
     REPLICA_LEASE_RENEW, /* Give a lease its full time again */
     REPLICA_LEASE_GET,   /* How long a lease still lasts, and its keys */
+    REPLICA_ASK,         /* Send a question to a member, and wait for its answer */
+    REPLICA_ANSWER,      /* That question as the member gets it: see replica_questions() */
 };
 
 /* The requester creates and frees an operation. From replica_submit until it returns through
@@ -109,6 +111,12 @@ struct replica_operation {
             bool everywhere;
             char *lagging;
         };
+        struct {            /* ASK, ANSWER */
+            uint64_t asked; /* The member's Raft id */
+            /* The question, and then the answer; from malloc. A NUL follows one that was received */
+            char *message;
+            size_t message_bytes;
+        };
         struct replica_change *change;   /* Borrowed until the operation returns */
         struct replica_history *history; /* From replica_history_new */
         struct history_changes *changes; /* From replica_changes_new */
@@ -141,6 +149,10 @@ struct replica_change {
     /* REMOVE: the node in `join` asks for it. Without an incarnation it has lost its data, and the member must be
      * dead. */
     bool is_own;
+    /* If another node leads, this one asks it. REPLICA_NOT_LEADER then means that the leader is older than 0.3 */
+    bool forward;
+    bool is_begun;      /* Result: some leader's log may have a part of the change */
+    uint64_t leader_id; /* Result: who leads at its end; 0: not known */
     /* Result: one sentence that explains a refusal; may be empty */
     char detail[REPLICA_DETAIL_BYTES];
 };
@@ -216,6 +228,9 @@ struct replica_operation *replica_lease_new(enum replica_operation_type type, ui
  * memory, or a name or an address is not valid. */
 struct replica_operation *replica_change_new(enum replica_operation_type type,
                                              struct replica_change *change);
+/* Copies the question. It needs no leader. REPLICA_NO_MEMBER; REPLICA_TOO_EARLY: the member is older than 0.3;
+ * REPLICA_UNREACHABLE after 2 s. NULL: out of memory. */
+struct replica_operation *replica_ask_new(const char *member, const void *question, size_t bytes);
 void replica_operation_free(struct replica_operation *operation);
 
 /* A lease is also a row in TIERS_SPACE_SYSTEM, which any thread may read with a reader of its own. The key of

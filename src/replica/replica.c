@@ -63,6 +63,7 @@ static void replica_free(struct replica *replica)
     propose_close(replica);
     forward_client_close(replica);
     forward_server_close(replica);
+    mail_close(&replica->mail);
     text_free(replica->options.directory);
     text_free(replica->options.former_directory);
     text_free(replica->options.identity_path);
@@ -91,7 +92,7 @@ static struct replica *replica_new(const struct replica_options *options)
     forward_client_open(replica);
     forward_server_open(replica);
     if (options_copy(&replica->options, options) != 0 || queue_open(&replica->queue) != 0 ||
-        propose_open(replica) != 0) {
+        propose_open(replica) != 0 || mail_open(&replica->mail) != 0) {
         replica_free(replica);
         return NULL;
     }

@@ -34,6 +34,10 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
 void replica_send(struct replica *replica, struct replica_operation *first,
                   struct replica_operation *last);
 
+/* Where the questions of other members arrive, as admitted operations of the type REPLICA_ANSWER. One thread takes
+ * them. It replaces each message by its answer, and passes the operation to replica_send before replica_stop. */
+struct inbox *replica_questions(const struct replica *replica);
+
 /* ---- Start and stop ---- */
 
 /* Loads the data and starts the thread. On return the peer port listens. 0, or -1: error_text says

@@ -12,6 +12,7 @@
 #include "raft/driver/leader_lease.h"
 #include "replica/forward/client.h"
 #include "replica/forward/confirm.h"
+#include "replica/forward/mail.h"
 #include "replica/forward/server.h"
 #include "replica/health/catch_up.h"
 #include "replica/health/health.h"
@@ -73,6 +74,7 @@ struct replica {
     struct propose propose;           /* Writes into log entries, and results back */
     struct forward_client client;     /* Operations passed on to the leader */
     struct forward_server server;     /* The same as the leader gets them */
+    struct mail mail;                 /* Requests to one particular member */
     struct confirm confirm;           /* Changes of users and roles, until all members have them */
     struct catch_up catch_up;         /* Whether this node has applied what was committed */
     struct health health;             /* Whether this node can take writes */

@@ -310,7 +310,7 @@ void driver_send_entries(struct driver *driver, const struct raft_message *messa
 void driver_send_plain(struct driver *driver, const struct raft_message *message);
 /* Sends a message that is not Raft's own to a server of the configuration. Its entries' payloads lie in
  * `payload`, from raft_malloc, which this function takes over. 0, or a RAFT_ code: it is lost, for
- * example because too much waits for that server. */
+ * example because too much waits for that server. A message that has an address also reaches a former server. */
 int driver_post(struct driver *driver, struct raft_message *message, void *payload, size_t bytes);
 /* A peer has answered an AppendEntries. */
 void driver_answered(struct driver *driver, raft_id id,

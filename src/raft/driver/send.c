@@ -102,9 +102,10 @@ void driver_send_plain(struct driver *driver, const struct raft_message *message
 int driver_post(struct driver *driver, struct raft_message *message, void *payload, size_t bytes)
 {
     const struct raft_server *server = driver_server_find(driver, message->server_id);
-    struct driver_peer *peer = server != NULL ? driver_peer(driver, server->id) : NULL;
+    const char *address = server != NULL ? server->address : message->server_address;
+    struct driver_peer *peer = address != NULL ? driver_peer(driver, message->server_id) : NULL;
     struct send_request *send = peer != NULL && peer->queued_bytes <= QUEUED_BYTES_MAX
-                                    ? send_request_new(driver, server->id, 1)
+                                    ? send_request_new(driver, peer->id, 1)
                                     : NULL;
     struct log_batch *batch = send != NULL ? log_batch_new(payload) : NULL;
     if (batch == NULL) {
@@ -112,12 +113,12 @@ int driver_post(struct driver *driver, struct raft_message *message, void *paylo
         if (send != NULL) {
             send_request_free(send);
         }
-        return server != NULL ? RAFT_BUSY : RAFT_BADID;
+        return address != NULL ? RAFT_BUSY : RAFT_BADID;
     }
     send->batches[send->n_batches++] = batch;
     send->bytes = bytes;
     peer->queued_bytes += bytes;
-    message->server_address = server->address;
+    message->server_address = address;
     int rv = hand_over(send, message);
     if (rv != 0) {
         send_request_free(send);

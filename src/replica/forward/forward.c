@@ -42,6 +42,12 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
     if (kind == FORWARD_NONE) {
         return false;
     }
+    if ((kind == FORWARD_LETTER || kind == FORWARD_REPLY) &&
+        replica_loop_ended(&replica->loop) == 0) {
+        mail_receive(replica, message);
+        message_free(message);
+        return true;
+    }
     const struct driver_witness from = {.id = message->server_id, .term = append->leader_commit};
     for (unsigned i = 0; i < append->n_entries && replica_loop_ended(&replica->loop) == 0; i++) {
         frame_open(replica, kind, from, append->prev_log_term, append->entries[i].term,
@@ -56,4 +62,5 @@ void forward_turn(struct replica *replica)
     forward_client_turn(replica);
     forward_server_turn(replica);
     confirm_turn(replica);
+    mail_turn(replica);
 }

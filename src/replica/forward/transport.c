@@ -46,6 +46,12 @@ unsigned char *forward_batch_add(struct forward_batch *batch, uint64_t number, s
 
 bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft_id to)
 {
+    return forward_batch_send_at(batch, driver, to, NULL);
+}
+
+bool forward_batch_send_at(struct forward_batch *batch, struct driver *driver, raft_id to,
+                           const char *address)
+{
     assert(batch->kind != FORWARD_NONE &&
            batch->n > 0); /* Or the peer takes it for a message of Raft */
     struct raft_entry entries[FORWARD_FRAMES_MAX];
@@ -59,6 +65,7 @@ bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft
     struct raft_message message = {
         .type = RAFT_APPEND_ENTRIES,
         .server_id = to,
+        .server_address = address,
         .append_entries = {.prev_log_index = REQUESTS_INDEX + (batch->kind - FORWARD_REQUESTS),
                            .prev_log_term = batch->run,
                            .leader_commit = driver->raft.current_term,
@@ -84,6 +91,6 @@ enum forward_kind forward_kind(const struct raft_message *message)
         return FORWARD_NONE;
     }
     const uint64_t later = append->prev_log_index - REQUESTS_INDEX;
-    return later <= FORWARD_HINTS - FORWARD_REQUESTS ? (enum forward_kind)(FORWARD_REQUESTS + later)
+    return later <= FORWARD_REPLY - FORWARD_REQUESTS ? (enum forward_kind)(FORWARD_REQUESTS + later)
                                                      : FORWARD_NONE;
 }

@@ -17,7 +17,7 @@
 
 struct driver;
 
-/* For WANTED and CONFIRMED see confirm.h, for the last two replica/hint_relay.h. */
+/* For WANTED and CONFIRMED see confirm.h, for HINTS replica/hint_relay.h, and for the last two mail.h. */
 enum forward_kind {
     FORWARD_NONE,
     FORWARD_REQUESTS,
@@ -25,7 +25,9 @@ enum forward_kind {
     FORWARD_WANTED,
     FORWARD_CONFIRMED,
     FORWARD_HINTS_WANTED,
-    FORWARD_HINTS
+    FORWARD_HINTS,
+    FORWARD_LETTER,
+    FORWARD_REPLY
 };
 
 #define FORWARD_FRAMES_MAX 1024
@@ -51,6 +53,9 @@ unsigned char *forward_batch_add(struct forward_batch *batch, uint64_t number, s
 /* Sends the frames and empties the batch. False: they are lost, since memory is short or too many
  * messages wait for that node. */
 bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft_id to);
+/* The same. If the node is no longer in the configuration, the frames go to this address. */
+bool forward_batch_send_at(struct forward_batch *batch, struct driver *driver, raft_id to,
+                           const char *address);
 void forward_batch_free(struct forward_batch *batch);
 
 /* FORWARD_NONE: the message is Raft's own. */

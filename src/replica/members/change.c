@@ -40,6 +40,13 @@ bool change_term_established(const struct replica *replica)
            replica->driver.applied >= replica->driver.election_index;
 }
 
+uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation)
+{
+    return operation->type == REPLICA_TRANSFER
+               ? TRANSFER_ELECTION_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms
+               : CHANGE_MS_MAX;
+}
+
 void change_explain(struct change *change, const char *format, ...)
 {
     va_list arguments;
@@ -113,8 +120,10 @@ static void change_finish(struct replica *replica, struct change *change, int st
              LOG_TEXT("name", subject_of(operation)),
              LOG_TEXT("result", status == 0 ? "done" : replica_strerror(status)),
              LOG_TEXT("detail", detail));
+    operation->change->is_begun |= change->logged;
+    operation->change->leader_id = status_leader(replica);
     change->operation = NULL;
-    queue_return(replica, operation, status_told(change, status));
+    mail_change_return(replica, operation, status_told(change, status));
 }
 
 /* The node that the change takes in, or gives a vote; NULL: none. */
@@ -203,7 +212,7 @@ static void read_ignore(void *owner, int status, raft_index index)
 void change_take(struct replica *replica, struct replica_operation *operation)
 {
     if (!driver_is_leader(&replica->driver)) {
-        queue_return(replica, operation, replica_not_leader_status(replica));
+        mail_change_return(replica, operation, replica_not_leader_status(replica));
         return;
     }
     struct changes *changes = &replica->changes;
@@ -214,25 +223,22 @@ void change_take(struct replica *replica, struct replica_operation *operation)
         }
     }
     if (change == NULL) {
-        queue_return(replica, operation, REPLICA_BUSY);
+        mail_change_return(replica, operation, REPLICA_BUSY);
         return;
     }
     if (contradicts_another(replica, operation)) {
         snprintf(operation->change->detail, REPLICA_DETAIL_BYTES,
                  "another change of the same member is under way");
-        queue_return(replica, operation, REPLICA_CONFLICT);
+        mail_change_return(replica, operation, REPLICA_CONFLICT);
         return;
     }
-    uint64_t ms_max = operation->type == REPLICA_TRANSFER
-                          ? TRANSFER_ELECTION_TIMEOUTS * replica->options.election_timeout_ms
-                          : CHANGE_MS_MAX;
-    *change = (struct change){.operation = operation,
-                              .turn = ++changes->turns,
-                              .observes =
-                                  joiner_of(operation) != NULL && operation->change->join.observer,
-                              .began_ms = replica_now_ms(replica),
-                              .deadline_ms = replica_now_ms(replica) + ms_max,
-                              .nonce = replica->driver.nonce + 1};
+    *change = (struct change){
+        .operation = operation,
+        .turn = ++changes->turns,
+        .observes = joiner_of(operation) != NULL && operation->change->join.observer,
+        .began_ms = replica_now_ms(replica),
+        .deadline_ms = replica_now_ms(replica) + change_ms_max(replica, operation),
+        .nonce = replica->driver.nonce + 1};
     driver_read(&replica->driver, read_ignore, NULL);
     joins_end(replica, change);
     change_advance(replica);

@@ -64,6 +64,8 @@ void change_abandon(struct replica *replica, int status);
  * the member table. */
 bool change_term_established(const struct replica *replica);
 uint64_t change_wall_clock_ms(void);
+/* How long a leader works on the change. */
+uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation);
 
 /* ---- For the steps ---- */
 

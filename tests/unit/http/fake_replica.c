@@ -16,7 +16,8 @@
 struct replica {
     struct tiers *tiers;
     struct state *state;
-    pthread_mutex_t mutex; /* Everything below */
+    struct inbox *questions; /* Stays empty */
+    pthread_mutex_t mutex;   /* Everything below */
     pthread_cond_t changed;
     struct replica_status view;
     uint64_t version;
@@ -68,6 +69,7 @@ struct replica *fake_replica_new(struct tiers *tiers)
 {
     struct replica *replica = calloc(1, sizeof(*replica));
     assert(replica != NULL);
+    replica->questions = inbox_new();
     pthread_mutex_init(&replica->mutex, NULL);
     pthread_cond_init(&replica->changed, NULL);
     replica->tiers = tiers;
@@ -94,6 +96,7 @@ void fake_replica_free(struct replica *replica)
     state_close(replica->state);
     pthread_mutex_destroy(&replica->mutex);
     pthread_cond_destroy(&replica->changed);
+    inbox_free(replica->questions);
     free(replica);
 }
 
@@ -138,6 +141,9 @@ static void finish(struct replica *replica, struct replica_operation *operation)
     }
     if (operation->status == 0 && operation->type == REPLICA_HISTORY) {
         replica->find(operation->history);
+    }
+    if (operation->type == REPLICA_TRANSFER) {
+        operation->change->leader_id = replica->view.leader_id;
     }
     inbox_put_chain(operation->reply, &operation->item, &operation->item);
 }
@@ -239,6 +245,16 @@ void replica_send(struct replica *replica, struct replica_operation *first,
     }
     pthread_cond_broadcast(&replica->changed);
     unlock(replica);
+}
+
+struct inbox *replica_questions(const struct replica *replica)
+{
+    return replica->questions;
+}
+
+bool replica_has_wrong_data(const struct replica *replica)
+{
+    return false;
 }
 
 void replica_watch(struct replica *replica, bool watch)
