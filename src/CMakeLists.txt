@@ -29,7 +29,7 @@ tierkv_module(peer tierkv_base tierkv_security PkgConfig::TIERKV_XXHASH PkgConfi
 tierkv_module(raft tierkv_peer tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT)
 tierkv_module(replica tierkv_raft tierkv_peer tierkv_access_trace tierkv_history tierkv_state PkgConfig::TIERKV_JANSSON)
 tierkv_module(backup PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
-tierkv_module(watch tierkv_base tierkv_tiers)
+tierkv_module(watch tierkv_base tierkv_tiers PkgConfig::TIERKV_XXHASH)
 tierkv_module(dns tierkv_base resolv)
 tierkv_module(storage tierkv_backup tierkv_base tierkv_replica tierkv_state tierkv_command tierkv_tiers)
 tierkv_module(json tierkv_base PkgConfig::TIERKV_JANSSON)

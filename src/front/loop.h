@@ -44,9 +44,10 @@ struct http_server {
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: waiting_client.h */
     pthread_mutex_t watching_mutex;
-    int watching_loops;    /* Those that want the feed of changes */
-    struct logins *logins; /* The thread for passwords */
-    struct {               /* For handshake.c */
+    int watching_loops;        /* Those that want the feed of changes */
+    struct audience *audience; /* Who watches */
+    struct logins *logins;     /* The thread for passwords */
+    struct {                   /* For handshake.c */
         pthread_mutex_t mutex;
         struct throttle *throttle; /* NULL: there is no limit */
     } handshakes;
@@ -109,8 +110,9 @@ struct loop {
     uint64_t surplus_warned_ms; /* Last log line about too many connections */
     h2o_socket_t *inbox_socket;
     h2o_socket_t *reader_socket;
-    struct inbox *inbox; /* Replies of the replica */
-    uint64_t replies_us; /* When the current replies were taken from the inbox */
+    h2o_socket_t *questions_socket; /* Of other members. Only the first loop has it */
+    struct inbox *inbox;            /* Replies of the replica */
+    uint64_t replies_us;            /* When the current replies were taken from the inbox */
     h2o_socket_t *passwords_socket;
     struct inbox *passwords; /* For passwords.c */
     struct grants *grants;   /* See loop_grants() */

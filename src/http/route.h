@@ -9,6 +9,8 @@
 /* Of a body or a message to such a route. The longest name and password fit, however they are escaped */
 #define PUBLIC_BODY_BYTES_MAX 8192
 
+struct report;
+
 struct route {
     const char *path;
     size_t path_length;
@@ -20,10 +22,11 @@ struct route {
      * the names */
     unsigned rights;
     enum grant_space space;
-    /* A row has one of the two. `rest` follows the path, as the client sent it, without the query */
+    /* A row has one of the three. `rest` follows the path, as the client sent it, without the query */
     void (*handler)(h2o_req_t *req, struct loop *loop);
     void (*rest_handler)(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
-    const void *own; /* For the table's `dispatch` */
+    void (*report)(struct report *report); /* See report.h */
+    const void *own;                       /* For the table's `dispatch` */
 };
 
 /* The first members of a row: for exactly this path, or for all that begin with it. */

@@ -10,6 +10,7 @@
 #include "server/metrics_port.h"
 #include "server/patrol.h"
 #include "server/thread.h"
+#include "watch/audience.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -128,9 +129,11 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     server->buffers.look = patrol_look;
     http_configure(server);
     server->logins = logins_start();
-    if (server->loops == NULL || server->logins == NULL || server->options.listen == NULL ||
-        server->options.etcd_listen == NULL || server->options.name == NULL ||
-        server->options.allowed_origins == NULL || handshakes_open(server) != 0) {
+    server->audience = audience_new();
+    if (server->loops == NULL || server->logins == NULL || server->audience == NULL ||
+        server->options.listen == NULL || server->options.etcd_listen == NULL ||
+        server->options.name == NULL || server->options.allowed_origins == NULL ||
+        handshakes_open(server) != 0) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -190,6 +193,7 @@ void http_server_free(struct http_server *server)
         loop_free(&server->loops[i]);
     }
     pthread_mutex_destroy(&server->watching_mutex);
+    audience_free(server->audience);
     rooms_shared_close(server);
     handshakes_close(server);
     h2o_config_dispose(&server->config);
