@@ -88,6 +88,7 @@ void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
     if (text_admit(subscriber, page, previous)) {
         subscriber->plain = false;
         metrics_add(METRIC_WATCH_EVENTS, page->n);
+        seat_sent(subscriber->seat, page->revision);
         subscriber->type->deliver(subscriber, page, previous);
     }
 }
@@ -141,14 +142,32 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                        after == UINT64_MAX ? subscriber_applied(loop) : after);
 }
 
+void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
+                     bool polls)
+{
+    const struct spectator spectator = {.client = client,
+                                        .user = subscriber->caller->identity.name,
+                                        .source = subscriber->caller->source,
+                                        .api = api,
+                                        .polls = polls,
+                                        .keys = *watcher_keys(&subscriber->watcher)};
+
+    subscriber->seat = audience_enter(subscriber->loop->server->audience, &spectator,
+                                      subscriber_revision(subscriber));
+}
+
 void subscriber_remove(struct subscriber *subscriber)
 {
+    const uint64_t now_ms = clock_now_ms();
+
+    audience_leave(subscriber->loop->server->audience, subscriber->seat, now_ms);
+    subscriber->seat = NULL;
     if (h2o_linklist_is_linked(&subscriber->former)) {
         h2o_linklist_unlink(&subscriber->former);
     }
     room_leave(&subscriber->room);
     watcher_remove(hub_of(subscriber), &subscriber->watcher);
-    subscriber->loop->watching->idle_ms = clock_now_ms();
+    subscriber->loop->watching->idle_ms = now_ms;
 }
 
 void subscriber_ready(struct subscriber *subscriber)
@@ -161,6 +180,7 @@ void subscriber_ready(struct subscriber *subscriber)
 
 void subscriber_refuse(struct subscriber *subscriber, const struct watch_page *page)
 {
+    seat_sent(subscriber->seat, page->events[0].revision - 1);
     watcher_restart(hub_of(subscriber), &subscriber->watcher, page->events[0].revision - 1);
     watcher_pause(&subscriber->watcher);
 }

@@ -5,6 +5,7 @@
 #define TIERKV_FRONT_SUBSCRIBER_H
 
 #include "front/caller.h"
+#include "watch/audience.h"
 #include "watch/hub.h"
 
 /* Reasons of a failure, beside HUB_COMPACTED: the caller no longer has its identity, or its right. */
@@ -40,8 +41,9 @@ struct subscriber {
     bool plain; /* The next page comes without earlier versions: the history has none */
     uint64_t allowed_version; /* Of the grants that allow it, plus 1 */
     h2o_linklist_t former;
-    struct room room; /* For the text of its next page */
-    bool has_room;    /* It has waited for that */
+    struct seat *seat; /* NULL: it is not listed */
+    struct room room;  /* For the text of its next page */
+    bool has_room;     /* It has waited for that */
 };
 
 /* It gets the changes after that revision; UINT64_MAX: from now on. The keys are copied. It is not ready.
@@ -49,6 +51,9 @@ struct subscriber {
 bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after);
+/* After subscriber_add(), for one that has a caller: lists it among the node's watchers. Copies the name. */
+void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
+                     bool polls);
 void subscriber_remove(struct subscriber *subscriber);
 /* The scope on which a subscriber of these keys needs its right. It points to their bounds. */
 struct scope subscriber_scope(const struct range_keys *keys);

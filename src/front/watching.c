@@ -12,6 +12,7 @@
 #define LINGER_MS 10000
 /* If the replica is busy */
 #define BEGIN_AGAIN_MS 100
+#define SWEEP_MS       1000
 
 /* ---- The feed and the replica ---- */
 
@@ -154,6 +155,10 @@ void watching_turn(struct loop *loop)
     waiting_clients_look(watching, now);
     if (watching->begin_ms != 0 && now >= watching->begin_ms) {
         begin_ask(watching);
+    }
+    if (now >= watching->sweep_ms && loop == loop->server->loops) {
+        watching->sweep_ms = now + SWEEP_MS;
+        audience_sweep(loop->server->audience, now);
     }
     hub_run(watching->hub);
     formers_send(watching);

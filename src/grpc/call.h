@@ -10,6 +10,7 @@
 
 #include "base/blob.h"
 #include "front/caller.h"
+#include "watch/audience.h"
 
 /* The codes that this server uses. */
 enum grpc_code {
@@ -38,6 +39,8 @@ struct grpc_call {
     /* Of a call that is not unary: when the caller's login ends, in Unix time. UINT64_MAX: it has none */
     uint64_t login_until_ms;
     size_t message_bytes_max; /* Also after decompression. `admit` may lower it */
+    /* Of a call that is not unary: the field tierkv-client, else user-agent */
+    char client[AUDIENCE_CLIENT_ROOM];
 };
 
 struct grpc_method {

@@ -188,6 +188,20 @@ static int token_take(struct grpc_session *session, int32_t id, enum grpc_creden
     return 0;
 }
 
+static int client_take(struct grpc_session *session, int32_t id, bool overrides,
+                       const uint8_t *value, size_t n)
+{
+    struct grpc_stream *stream = stream_need(session, id);
+
+    if (stream == NULL) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    if (overrides || stream->call.client[0] == '\0') {
+        text_keep(stream->call.client, sizeof(stream->call.client), value, n);
+    }
+    return 0;
+}
+
 static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const uint8_t *name,
                      size_t name_n, const uint8_t *value, size_t value_n, uint8_t flags,
                      void *user_data)
@@ -214,6 +228,9 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
         text_keep(head->encoding, sizeof(head->encoding), value, head->compresses ? 0 : value_n);
     } else if (IS(name, name_n, "hasleader")) {
         head->needs_leader = IS(value, value_n, "true");
+    } else if (head->method != NULL && !head->method->unary &&
+               (IS(name, name_n, "tierkv-client") || IS(name, name_n, "user-agent"))) {
+        return client_take(session, frame->hd.stream_id, name[0] == 't', value, value_n);
     } else if (IS(name, name_n, "token") || IS(name, name_n, "authorization")) {
         return token_take(session, frame->hd.stream_id,
                           name[0] == 't' ? CREDENTIAL_TOKEN : CREDENTIAL_AUTHORIZATION,

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "http/call_error.h"
 #include "http/respond.h"
+#include "http/spectator.h"
 
 #include <string.h>
 
@@ -30,13 +31,15 @@ void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read
     return runner;
 }
 
-void consul_call_run(struct runner *runner, const struct query_read *options)
+void consul_call_run(struct runner *runner, const struct query_read *options, h2o_iovec_t key,
+                     bool is_prefix)
 {
     if (options->index != 0) {
-        kv_wait(&runner->call, &(struct kv_wait){.after = options->index,
-                                                 .until_ms = clock_now_ms() + options->wait_ms,
-                                                 .doubts_future = true,
-                                                 .reads_at_end = true});
+        spectator_wait(runner, AUDIENCE_CONSUL, (struct kv_bytes){key.base, key.len}, is_prefix,
+                       &(struct kv_wait){.after = options->index,
+                                         .until_ms = clock_now_ms() + options->wait_ms,
+                                         .doubts_future = true,
+                                         .reads_at_end = true});
     }
     runner_run(runner);
 }

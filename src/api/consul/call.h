@@ -9,8 +9,9 @@
  * Returns NULL if the request was answered. */
 void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read *options,
                       size_t bytes, runner_done *done);
-/* Makes the call a blocking query if the options name an index, and runs it. */
-void consul_call_run(struct runner *runner, const struct query_read *options);
+/* Makes the call a blocking query of this key or prefix if the options name an index, and runs it. */
+void consul_call_run(struct runner *runner, const struct query_read *options, h2o_iovec_t key,
+                     bool is_prefix);
 /* True: the call has failed, and the request was answered. */
 bool consul_call_failed(struct runner *runner);
 /* Sends 200 with `before`, the blob and `after`, as JSON. Takes over the reference. NULL: out of memory. */

@@ -82,7 +82,7 @@ void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
         (get = consul_call_new(req, loop, &options, sizeof(*get), found)) != NULL) {
         get->index = options.index;
         kv_get(&get->runner.call, (struct kv_bytes){key.base, key.len}, 0);
-        consul_call_run(&get->runner, &options);
+        consul_call_run(&get->runner, &options, key, false);
     }
 }
 

@@ -71,5 +71,5 @@ void consul_kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
                                .skips_hidden = true,
                                .allows_blind = true,
                                .accepts_inexact = true});
-    consul_call_run(&list->runner, &options);
+    consul_call_run(&list->runner, &options, prefix, true);
 }

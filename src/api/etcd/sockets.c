@@ -7,15 +7,18 @@
 #include "api/etcd/renewals.h"
 #include "api/etcd/rights.h"
 #include "api/etcd/watch.h"
+#include "http/spectator.h"
 #include "http/websocket.h"
 #include "security/token.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Who has asked for a stream. */
 struct opener {
     struct caller caller;
     uint64_t login_until_ms;
+    char client[AUDIENCE_CLIENT_ROOM];
 };
 
 /* It uses either its watches or its renewals. */
@@ -157,11 +160,14 @@ static bool client_end(struct waiting_client *client, enum waiter_end end)
 static struct opener opener_of(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t token = etcd_token_of(req);
+    struct opener opener = {.caller = *caller_of(req), .login_until_ms = UINT64_MAX};
 
-    return (struct opener){*caller_of(req),
-                           token.len > 0 ? token_identify(loop_grants(loop), token.base, token.len,
-                                                          0, &(struct client_identity){0})
-                                         : UINT64_MAX};
+    if (token.len > 0) {
+        opener.login_until_ms = token_identify(loop_grants(loop), token.base, token.len, 0,
+                                               &(struct client_identity){0});
+    }
+    snprintf(opener.client, sizeof(opener.client), "%s", spectator_client(req));
+    return opener;
 }
 
 static void stream_opened(void *own, struct websocket *socket, struct loop *loop)
@@ -174,6 +180,7 @@ static void stream_opened(void *own, struct websocket *socket, struct loop *loop
 
     stream->socket = socket;
     watches_open(&stream->watches, loop, &stream->opener.caller, &watches);
+    stream->watches.client = stream->opener.client;
     stream->watches.login_until_ms = stream->opener.login_until_ms;
     renewals_open(&stream->renewals, loop, &stream->opener.caller, &renewals);
     waiting_client_begin(loop, &stream->client, &client, UINT64_MAX);

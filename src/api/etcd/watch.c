@@ -11,6 +11,7 @@
 
 #include "api/etcd/run.h"
 #include "http/respond.h"
+#include "http/spectator.h"
 #include "http/waiter.h"
 
 #include <stdlib.h>
@@ -240,6 +241,7 @@ void etcd_watch(h2o_req_t *req, struct loop *loop)
         return;
     }
     watches_open(&stream->watches, loop, caller_of(req), &form);
+    stream->watches.client = spectator_client(req);
     waiter_begin_stream(&stream->waiter, &type);
     requests_read(stream, &reader, &req->entity);
     if (reader.code != 0) {

@@ -564,6 +564,7 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     }
     watch->id = watch->id == 0 ? watches->next_id++ : watch->id;
     watch->subscribed = true;
+    subscriber_list(&watch->subscriber, watches->client, AUDIENCE_ETCD, false);
     watch->revision = subscriber_revision(&watch->subscriber);
     watch->sent_ms = clock_now_ms();
     waiting_count(watches->loop, 1);
@@ -660,8 +661,12 @@ void watches_look(struct watches *watches, uint64_t now)
 void watches_open(struct watches *watches, struct loop *loop, const struct caller *caller,
                   const struct watches_form *form)
 {
-    *watches = (struct watches){
-        .form = form, .loop = loop, .caller = caller, .login_until_ms = UINT64_MAX, .n_buckets = 1};
+    *watches = (struct watches){.form = form,
+                                .loop = loop,
+                                .caller = caller,
+                                .login_until_ms = UINT64_MAX,
+                                .client = "",
+                                .n_buckets = 1};
     watches->buckets = &watches->bucket;
     h2o_linklist_init_anchor(&watches->turns);
 }

@@ -59,6 +59,7 @@ struct watches {
     const struct caller *caller;
     /* Unix time. From then on open watches go on, but a new one ends the stream. UINT64_MAX at first */
     uint64_t login_until_ms;
+    const char *client; /* Its name in the list of watchers; borrowed. Empty at first */
 
     /* For watches.c */
     struct watch **buckets, *bucket; /* By id; at first there is one */

@@ -9,6 +9,7 @@
 #include "http/parameters.h"
 #include "http/preferences.h"
 #include "http/respond.h"
+#include "http/spectator.h"
 
 #include <string.h>
 
@@ -116,7 +117,8 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
     run->wait = wait;
     call->login_end_ms = access_check_login_end_ms(req, loop);
     kv_get(call, wait.key, 0);
-    kv_wait(call,
-            &(struct kv_wait){.after = wait.after, .until_ms = clock_now_ms() + wait.wait_ms});
+    spectator_wait(
+        &run->runner, AUDIENCE_NATIVE, wait.key, false,
+        &(struct kv_wait){.after = wait.after, .until_ms = clock_now_ms() + wait.wait_ms});
     runner_run(&run->runner);
 }

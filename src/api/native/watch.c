@@ -22,6 +22,7 @@
 #include "http/forward.h"
 #include "http/parameters.h"
 #include "http/respond.h"
+#include "http/spectator.h"
 #include "http/waiter.h"
 
 #include <inttypes.h>
@@ -41,7 +42,7 @@
 struct watch_query {
     struct parameter_text key, prefix;
     uint64_t after, wait_ms;
-    bool initial;
+    bool initial, values;
 };
 
 enum { GIVEN_KEY = 1, GIVEN_PREFIX = 2, GIVEN_AFTER = 4, GIVEN_WAIT = 8 };
@@ -55,9 +56,10 @@ static const struct parameter watch_parameters[] = {
     {"wait", PARAMETER_DURATION, offsetof(struct watch_query, wait_ms), 0, WAIT_MS_MAX,
      "a duration of at most 10m, such as 500ms or 30s"},
     {.name = "initial", .kind = PARAMETER_FLAG, .at = offsetof(struct watch_query, initial)},
+    {.name = "values", .kind = PARAMETER_FLAG, .at = offsetof(struct watch_query, values)},
 };
 static const struct parameter_list parameters = {
-    "key, prefix, after, wait and initial", watch_parameters,
+    "key, prefix, after, wait, initial and values", watch_parameters,
     sizeof(watch_parameters) / sizeof(watch_parameters[0])};
 
 static void query_refuse(h2o_req_t *req, struct loop *loop, const char *message)
@@ -122,14 +124,15 @@ struct long_poll {
     struct waiter waiter;   /* First */
     struct range_keys keys; /* In the request's pool */
     uint64_t after, until_ms;
+    bool values;
 };
 
 static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
-                       uint64_t after, uint64_t wait_ms);
+                       uint64_t after, uint64_t wait_ms, bool values);
 
-static void poll_answer(h2o_req_t *req, struct loop *loop, struct watch_page *page)
+static void poll_answer(h2o_req_t *req, struct loop *loop, struct watch_page *page, bool values)
 {
-    struct page_text *text = watch_text_of(loop->server->budget, page, WATCH_POLL);
+    struct page_text *text = watch_text_of(loop->server->budget, page, WATCH_POLL, values);
 
     if (text == NULL) {
         respond_unavailable(req, loop, "busy", "there is no memory for the answer", OUTCOME_NONE);
@@ -147,7 +150,7 @@ static void poll_deliver(struct waiter *waiter, struct watch_page *page)
 {
     struct loop *loop = waiter->loop;
 
-    poll_answer(waiter_take(waiter), loop, page);
+    poll_answer(waiter_take(waiter), loop, page, ((struct long_poll *)waiter)->values);
 }
 
 static void poll_refuse(h2o_req_t *req, struct loop *loop, uint64_t revision, uint64_t oldest)
@@ -170,7 +173,7 @@ static void caught_up(struct request *request, const struct replica_operation *o
         poll_refuse(request_take(request), loop, poll->after, 0);
     } else {
         poll_watch(request_take(request), loop, &poll->keys, poll->after,
-                   poll->until_ms > now ? poll->until_ms - now : 0);
+                   poll->until_ms > now ? poll->until_ms - now : 0, poll->values);
     }
 }
 
@@ -213,7 +216,7 @@ static void poll_end(struct waiter *waiter, enum waiter_end end)
 }
 
 static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
-                       uint64_t after, uint64_t wait_ms)
+                       uint64_t after, uint64_t wait_ms, bool values)
 {
     static const struct waiter_type poll_type = {.deliver = poll_deliver, .end = poll_end};
     struct long_poll *poll = waiter_new(req, loop, sizeof(*poll));
@@ -225,10 +228,12 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->keys.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
     poll->keys.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
     poll->after = after;
+    poll->values = values;
     poll->waiter.subscriber.text = SUBSCRIBER_SHARED_TEXT;
     poll->waiter.subscriber.until_ms = access_check_login_end_ms(req, loop);
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
+        subscriber_list(&poll->waiter.subscriber, spectator_client(req), AUDIENCE_NATIVE, true);
         waiter_ready(&poll->waiter);
     }
 }
@@ -257,7 +262,8 @@ static void state_read(struct runner *runner)
                        h2o_iovec_init(H2O_STRLIT("]}\n")));
 }
 
-static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys)
+static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
+                       bool values)
 {
     struct runner *runner = native_call_new(
         req, loop, &(struct uri_query){.level = URI_LEVEL_STALE}, sizeof(*runner), state_read);
@@ -269,9 +275,10 @@ static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_key
     copy.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
     copy.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
     struct kv_range range = watch_state_range(&copy);
+    range.keys_only = !values;
     range.limit = STATE_KEYS_MAX;
     kv_range(&runner->call, &range,
-             &(struct kv_list){.encode = watch_text_listed,
+             &(struct kv_list){.encode = values ? watch_text_listed : watch_text_listed_key,
                                .bytes_enough = STATE_BYTES_MAX,
                                .bytes_max = SIZE_MAX});
     runner_run(runner);
@@ -281,7 +288,7 @@ static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_key
 
 void watch_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    struct watch_query query = {.wait_ms = WAIT_MS};
+    struct watch_query query = {.wait_ms = WAIT_MS, .values = true};
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
     const struct parameter_text *text;
     struct range_keys keys = {.to = end};
@@ -311,9 +318,9 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
     }
     if (!stream_is_wanted(req)) {
         if (query.initial) {
-            poll_state(req, loop, &keys);
+            poll_state(req, loop, &keys, query.values);
         } else {
-            poll_watch(req, loop, &keys, after, is_head ? 0 : query.wait_ms);
+            poll_watch(req, loop, &keys, after, is_head ? 0 : query.wait_ms, query.values);
         }
         return;
     }
@@ -321,8 +328,8 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
     if (is_head) {
         stream_head(req, loop);
     } else if (query.initial) {
-        stream_watch_state(req, loop, &keys, query.wait_ms);
+        stream_watch_state(req, loop, &keys, query.wait_ms, query.values);
     } else {
-        stream_watch(req, loop, &keys, after, query.wait_ms);
+        stream_watch(req, loop, &keys, after, query.wait_ms, query.values);
     }
 }

@@ -25,7 +25,7 @@ struct watch_state {
     struct part *parts; /* The last one first */
     watch_state_done done;
     void *owner;
-    bool more, is_folder;
+    bool values, more, is_folder;
     size_t from_len;       /* Where the next page begins */
     const char *from;      /* In `bytes`, or in the last part */
     unsigned char bytes[]; /* Of the keys */
@@ -118,8 +118,8 @@ static void refused(struct request *request, int status)
 }
 
 struct watch_state *watch_state_new(h2o_req_t *req, struct loop *loop,
-                                    const struct range_keys *keys, watch_state_done done,
-                                    void *owner)
+                                    const struct range_keys *keys, bool values,
+                                    watch_state_done done, void *owner)
 {
     struct watch_state *state = h2o_mem_alloc_shared(
         &req->pool, sizeof(*state) + keys->from_len + keys->to_len, state_disposed);
@@ -130,6 +130,7 @@ struct watch_state *watch_state_new(h2o_req_t *req, struct loop *loop,
                                   .keys = {state->bytes, to, keys->from_len, keys->to_len},
                                   .done = done,
                                   .owner = owner,
+                                  .values = values,
                                   .from_len = keys->from_len};
     state->from = memcpy(state->bytes, keys->from, keys->from_len);
     memcpy(to, keys->to, keys->to_len);
@@ -164,6 +165,7 @@ void watch_state_next(struct watch_state *state, size_t keys_max, size_t bytes_m
     request->own = state;
     runner_open(&state->runner, request, page_give);
     state->runner.call.freshness.level = KV_STALE;
+    range.keys_only = !state->values;
     range.limit = (int64_t)keys_max;
     kv_range(&state->runner.call, &range,
              &(struct kv_list){.from = {state->from, state->from_len},

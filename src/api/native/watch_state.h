@@ -20,8 +20,8 @@ struct kv_range watch_state_range(const struct range_keys *keys);
 
 /* Lives in the request's pool. The keys are copied. */
 struct watch_state *watch_state_new(h2o_req_t *req, struct loop *loop,
-                                    const struct range_keys *keys, watch_state_done done,
-                                    void *owner);
+                                    const struct range_keys *keys, bool values,
+                                    watch_state_done done, void *owner);
 /* Reads the next page, of about that size. `done` may run at once. */
 void watch_state_next(struct watch_state *state, size_t keys_max, size_t bytes_max);
 /* Whether there are further pages. */

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "http/preferences.h"
 #include "http/respond.h"
+#include "http/spectator.h"
 #include "http/waiter.h"
 
 #include <inttypes.h>
@@ -34,6 +35,7 @@ struct stream {
     uint64_t wait_ms;
     struct watch_state *state; /* Until the client has all that the pages had; else NULL */
     bool state_sent;
+    bool values; /* Its events have them */
 };
 
 static void stream_send(struct stream *stream, const char *bytes, size_t n)
@@ -76,7 +78,8 @@ static void stream_end(struct waiter *waiter, enum waiter_end end)
 
 static void stream_page(struct stream *stream, struct watch_page *page, enum watch_form form)
 {
-    struct page_text *text = watch_text_of(stream->waiter.loop->server->budget, page, form);
+    struct page_text *text =
+        watch_text_of(stream->waiter.loop->server->budget, page, form, stream->values);
 
     if (text == NULL) {
         stream->waiter.status = REPLICA_NO_MEMORY;
@@ -185,6 +188,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     if (!waiter_begin(waiter, &stream_type, keys, after, stream->wait_ms)) {
         return false;
     }
+    subscriber_list(&waiter->subscriber, spectator_client(waiter->req), AUDIENCE_NATIVE, false);
     stream->generator.proceed = stream_proceed;
     fields_send(waiter->req, waiter->loop);
     respond_stream(waiter->req, &stream->generator);
@@ -256,7 +260,7 @@ bool stream_is_wanted(const h2o_req_t *req)
 }
 
 void stream_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys, uint64_t after,
-                  uint64_t wait_ms)
+                  uint64_t wait_ms, bool values)
 {
     struct stream *stream = waiter_new(req, loop, sizeof(*stream));
 
@@ -264,13 +268,14 @@ void stream_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *ke
         return;
     }
     stream->wait_ms = wait_ms;
+    stream->values = values;
     if (stream_begin(stream, keys, after)) {
         stream_progress(stream); /* A client that is cut off soon can go on from here */
     }
 }
 
 void stream_watch_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
-                        uint64_t wait_ms)
+                        uint64_t wait_ms, bool values)
 {
     struct stream *stream = waiter_new(req, loop, sizeof(*stream));
 
@@ -278,7 +283,8 @@ void stream_watch_state(h2o_req_t *req, struct loop *loop, const struct range_ke
         return;
     }
     stream->wait_ms = wait_ms;
-    stream->state = watch_state_new(req, loop, keys, state_read, stream);
+    stream->values = values;
+    stream->state = watch_state_new(req, loop, keys, values, state_read, stream);
     watch_state_next(stream->state, STATE_KEYS, STATE_BYTES);
 }
 

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static void event_row_write(struct text *text, const struct watch_event *event)
+static void event_row_write(struct text *text, const struct watch_event *event, bool values)
 {
     const struct kv_row row = {.key = {event->key, event->key_len},
                                .value = {event->value, event->value_len},
@@ -18,17 +18,27 @@ static void event_row_write(struct text *text, const struct watch_event *event)
                                .claims = event->claims != NULL ? *event->claims
                                                                : (struct tiers_claims){0}};
 
-    row_write(text, &row, !event->deleted);
+    row_write(text, &row, values && !event->deleted);
+}
+
+static void listed_write(struct text *text, const struct kv_row *row, bool is_first, bool values)
+{
+    text_add_string(text, is_first ? "{\"type\":\"put\"," : ",{\"type\":\"put\",");
+    row_write(text, row, values);
+    text_add_string(text, "}");
 }
 
 void watch_text_listed(struct text *text, const struct kv_row *row, bool is_first)
 {
-    text_add_string(text, is_first ? "{\"type\":\"put\"," : ",{\"type\":\"put\",");
-    row_write(text, row, true);
-    text_add_string(text, "}");
+    listed_write(text, row, is_first, true);
 }
 
-static void poll_write(struct text *text, const struct watch_page *page)
+void watch_text_listed_key(struct text *text, const struct kv_row *row, bool is_first)
+{
+    listed_write(text, row, is_first, false);
+}
+
+static void poll_write(struct text *text, const struct watch_page *page, bool values)
 {
     char head[64];
 
@@ -38,7 +48,7 @@ static void poll_write(struct text *text, const struct watch_page *page)
         text_add_string(text, i > 0 ? "," : "");
         text_add_string(text,
                         page->events[i].deleted ? "{\"type\":\"delete\"," : "{\"type\":\"put\",");
-        event_row_write(text, &page->events[i]);
+        event_row_write(text, &page->events[i], values);
         text_add_string(text, "}");
     }
     text_add_string(text, "]}\n");
@@ -57,7 +67,8 @@ static uint64_t id_of(const struct watch_page *page, size_t i, enum watch_form f
     return is_last && form == WATCH_STATE ? page->revision : 0;
 }
 
-static void stream_write(struct text *text, const struct watch_page *page, enum watch_form form)
+static void stream_write(struct text *text, const struct watch_page *page, enum watch_form form,
+                         bool values)
 {
     for (size_t i = 0; i < page->n; i++) {
         const struct watch_event *event = &page->events[i];
@@ -69,26 +80,28 @@ static void stream_write(struct text *text, const struct watch_page *page, enum 
             text_add_string(text, id);
         }
         text_add_string(text, "data: {");
-        event_row_write(text, event);
+        event_row_write(text, event, values);
         text_add_string(text, "}\n\n");
     }
 }
 
 struct page_text *watch_text_of(struct budget *budget, struct watch_page *page,
-                                enum watch_form form)
+                                enum watch_form form, bool values)
 {
-    static const char forms[WATCH_FORMS];
-    struct page_text *found = page_text_find(page, &forms[form]);
+    static const char forms[WATCH_FORMS][2];
+    struct page_text *found = page_text_find(page, &forms[form][values]);
     struct text text = {0};
 
     if (found != NULL) {
         return found;
     }
-    (void)text_room(&text, page_text_bytes(page, NULL));
-    if (form == WATCH_POLL) {
-        poll_write(&text, page);
-    } else {
-        stream_write(&text, page, form);
+    if (values) {
+        (void)text_room(&text, page_text_bytes(page, NULL));
     }
-    return page_text_new(budget, page, &forms[form], &text);
+    if (form == WATCH_POLL) {
+        poll_write(&text, page, values);
+    } else {
+        stream_write(&text, page, form, values);
+    }
+    return page_text_new(budget, page, &forms[form][values], &text);
 }

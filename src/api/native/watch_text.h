@@ -14,11 +14,12 @@ enum watch_form {
     WATCH_FORMS
 };
 
-/* For kv_list.encode: a key that is there, as an event of a poll. */
+/* For kv_list.encode: a key that is there, as an event of a poll. The second one leaves the value out. */
 void watch_text_listed(struct text *text, const struct kv_row *row, bool is_first);
+void watch_text_listed_key(struct text *text, const struct kv_row *row, bool is_first);
 
 /* With a reference for the caller. NULL: out of memory. */
 struct page_text *watch_text_of(struct budget *budget, struct watch_page *page,
-                                enum watch_form form);
+                                enum watch_form form, bool values);
 
 #endif
