@@ -13,6 +13,7 @@
 #include "api/native/lock.h"
 #include "api/native/txn.h"
 #include "api/native/watch.h"
+#include "api/native/watchers.h"
 #include "api/ops/backup.h"
 #include "api/ops/console.h"
 #include "api/ops/members.h"
@@ -59,16 +60,17 @@ static const struct route rows[] = {
     {ROUTE_AT("/livez"),           .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = livez_endpoint},
     {ROUTE_AT("/readyz"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = readyz_endpoint},
     {ROUTE_AT("/leader"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = leader_endpoint},
-    {ROUTE_AT("/status"),          .methods = READS,  .rights = RIGHT_MONITOR, .handler = status_endpoint},
-    {ROUTE_AT("/status/series"),   .methods = READS,  .rights = RIGHT_MONITOR, .handler = status_series_endpoint},
-    {ROUTE_AT("/status/events"),   .methods = READS,  .rights = RIGHT_MONITOR, .handler = status_events_endpoint},
+    {ROUTE_AT("/status"),          .methods = READS,  .rights = RIGHT_MONITOR, .report = status_report},
+    {ROUTE_AT("/status/series"),   .methods = READS,  .rights = RIGHT_MONITOR, .report = status_series_report},
+    {ROUTE_AT("/status/events"),   .methods = READS,  .rights = RIGHT_MONITOR, .report = status_events_report},
     {ROUTE_AT("/metrics"),         .methods = READS,  .rights = RIGHT_MONITOR, .handler = metrics_endpoint},
-    {ROUTE_AT("/members"),         .methods = READS,  .rights = RIGHT_MONITOR, .handler = members_endpoint},
-    {ROUTE_AT("/tiers"),           .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_endpoint},
-    {ROUTE_AT("/tiers/curve"),     .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_curve_endpoint},
-    {ROUTE_AT("/tiers/cost"),      .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_cost_endpoint},
-    {ROUTE_AT("/tiers/top"),       .methods = READS,  .rights = RIGHT_MONITOR, .handler = tiers_top_endpoint},
-    {ROUTE_AT("/tiers/usage"),     .methods = READS,  .rights = RIGHT_READ,    .handler = list_usage_endpoint},
+    {ROUTE_AT("/members"),         .methods = READS,  .rights = RIGHT_MONITOR, .report = members_report},
+    {ROUTE_AT("/tiers"),           .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_report},
+    {ROUTE_AT("/tiers/curve"),     .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_curve_report},
+    {ROUTE_AT("/tiers/cost"),      .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_cost_report},
+    {ROUTE_AT("/tiers/top"),       .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_top_report},
+    {ROUTE_AT("/tiers/usage"),     .methods = READS,  .rights = RIGHT_READ,    .report = list_usage_report},
+    {ROUTE_AT("/watchers"),        .methods = READS,  .rights = RIGHT_WRITE,   .report = watchers_report},
     {ROUTE_AT("/join"),            .methods = "POST", .rights = RIGHT_JOIN,    .handler = join_endpoint},
     {ROUTE_AT("/observers"),       .methods = "POST", .rights = RIGHT_JOIN,    .handler = observers_endpoint},
     {ROUTE_AT("/leave"),           .methods = "POST", .rights = RIGHT_JOIN,    .handler = leave_endpoint},
@@ -146,10 +148,12 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
     if (!is_one_key && !conditions_admit(req, loop, path.base, path.len)) {
         return;
     }
-    if (route_takes(route, req->method)) {
-        route_call(req, loop, route, path);
-    } else {
+    if (!route_takes(route, req->method)) {
         respond_not_allowed(req, loop, route->methods);
+    } else if (route->report != NULL) {
+        report_begin(req, loop, route);
+    } else {
+        route_call(req, loop, route, path);
     }
 }
 

@@ -17,6 +17,7 @@
 #include "http/connection.h"
 #include "http/h2o/linger.h"
 #include "http/h2o/repeated_field.h"
+#include "http/report.h"
 #include "http/topics.h"
 #include "monitor/top.h"
 #include "security/tls/tls.h"
@@ -242,6 +243,12 @@ static void on_passwords(h2o_socket_t *socket, const char *error)
     password_replies(socket->data);
 }
 
+static void on_questions(h2o_socket_t *socket, const char *error)
+{
+    (void)error;
+    report_questions_take(socket->data);
+}
+
 static void on_reader(h2o_socket_t *socket, const char *error)
 {
     struct loop *loop = socket->data;
@@ -375,6 +382,14 @@ static void listeners_add(struct loop *loop, const struct listeners *listeners)
     }
 }
 
+static bool questions_watch(struct loop *loop)
+{
+    const int fd = inbox_fd(replica_questions(loop->server->options.replica));
+
+    loop->questions_socket = loop_descriptor_watch(loop, fd, on_questions);
+    return loop->questions_socket != NULL;
+}
+
 int loop_open(struct loop *loop, struct http_server *server, const struct listeners *listeners,
               const struct listeners *etcd_listeners, char *error_text, size_t error_text_size)
 {
@@ -409,7 +424,8 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
             NULL ||
         (loop->reader_socket =
              loop_descriptor_watch(loop, tiers_reader_fd(loop->reader), on_reader)) == NULL ||
-        watching_open(loop) != 0 || topics_open(loop) != 0 || !runners_open(loop)) {
+        watching_open(loop) != 0 || topics_open(loop) != 0 || !runners_open(loop) ||
+        (loop == server->loops && !questions_watch(loop))) {
         snprintf(error_text, error_text_size, "descriptors: %s", strerror(errno));
         goto fail;
     }
@@ -446,6 +462,9 @@ void loop_close(struct loop *loop)
     }
     if (loop->passwords_socket != NULL) {
         h2o_socket_close(loop->passwords_socket);
+    }
+    if (loop->questions_socket != NULL) {
+        h2o_socket_close(loop->questions_socket);
     }
     if (loop->reader_socket != NULL) {
         h2o_socket_close(loop->reader_socket);

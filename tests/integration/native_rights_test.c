@@ -130,6 +130,7 @@ static const struct rights_probe routes[] = {
     {.path = "/tiers/top", MONITOR},
     {.path = "/tiers/curve", MONITOR},
     {.path = "/tiers/cost?quantile=7", MONITOR, .status = 400},
+    {.path = "/watchers?prefix=a/", .needs = {PREFIX(RIGHT_WRITE, "a/")}},
     {.path = "/tiers/usage?prefix=a/", .needs = {PREFIX(RIGHT_READ, "a/")}},
     {ASK("POST", "/join"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},
     {ASK("POST", "/observers"), .needs = {{.rights = RIGHT_JOIN}}, .prepare = join_set},

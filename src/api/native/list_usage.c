@@ -1,13 +1,11 @@
 /* See list_usage.h: translates to kv_scan() and back. It needs no leader. Runs on the loop's thread. */
 #include "api/native/list_usage.h"
 
-#include "api/native/call.h"
 #include "api/native/list_query.h"
 #include "api/native/row.h"
-#include "http/respond.h"
 #include "json/writer.h"
 
-/* In the request's pool. */
+/* In the report's pool. */
 struct usage {
     struct runner runner; /* First */
     struct kv_scan scan;
@@ -28,40 +26,58 @@ static void usage_write(struct text *text, const struct kv_scan *scan)
 
 static void usage_answer(struct runner *runner)
 {
+    const struct kv_call *call = &runner->call;
+    struct report *report = runner->request->own;
     struct text text = {0};
 
-    if (!native_call_failed(runner, false)) {
+    switch (call->error) {
+    case KV_OK:
         usage_write(&text, &((struct usage *)runner)->scan);
-        native_call_answer(runner, h2o_iovec_init("", 0), kv_call_blob(&runner->call, &text),
-                           h2o_iovec_init("\n", 1));
+        kv_call_answered(&runner->call);
+        report_text(report, &text);
+        break;
+    case KV_DENIED:
+    case KV_UNKNOWN_CALLER:
+        report_refuse(report, call->error == KV_DENIED ? VERDICT_DENIED : VERDICT_UNKNOWN,
+                      call->rights_lacked);
+        break;
+    case KV_TIERS:
+        report_error(report, 503, call->cause == TIERS_BUSY ? "busy" : "storage",
+                     tiers_strerror(call->cause));
+        break;
+    case KV_REPLICA:
+        report_error(report, 503, call->cause == REPLICA_NO_LEADER ? "no_leader" : "busy",
+                     replica_strerror(call->cause));
+        break;
+    default:
+        report_error(report, 503, "busy", "there is no memory for the scan (buffers_bytes_max)");
     }
 }
 
-void list_usage_endpoint(h2o_req_t *req, struct loop *loop)
+void list_usage_report(struct report *report)
 {
     static const struct parameter known[] = {LIST_PREFIX, LIST_NEXT};
-    static const struct parameter_list parameters = {"prefix and next", known, 2};
-    static const struct uri_query own_state = {.level = URI_LEVEL_STALE};
+    static const struct parameter_list parameters = {"prefix, next and node", known, 2};
     struct kv_scan scan = {.kind = KV_SCAN_USAGE};
-    struct list_query query;
+    struct list_query query = {.prefix.bytes = ""};
 
-    if (!list_query_read(&parameters, req, loop, &query, NULL)) {
+    if (!report_query_read(report, &parameters, &query, sizeof(query), NULL)) {
         return;
     }
-    if (!list_query_scan(&query, h2o_mem_alloc_pool(&req->pool, query.next.n + 1), &scan)) {
-        respond_error(req, loop, 400, "invalid_query", LIST_NEXT_WRONG, OUTCOME_NONE);
+    if (!list_query_scan(&query, h2o_mem_alloc_pool(report->pool, query.next.n + 1), &scan)) {
+        report_error(report, 400, "invalid_query", LIST_NEXT_WRONG);
         return;
     }
-    struct usage *usage = native_call_new(req, loop, &own_state, sizeof(*usage), usage_answer);
+    struct usage *usage = report_runner_new(report, sizeof(*usage), usage_answer);
     if (usage == NULL) {
         return;
     }
     if (!runner_scan_admit(&usage->runner)) {
-        respond_unavailable(request_take(usage->runner.request), loop, "busy", RUNNER_SCANS_BUSY,
-                            OUTCOME_NONE);
+        report_error(report, 503, "busy", RUNNER_SCANS_BUSY);
         return;
     }
     usage->scan = scan;
+    usage->runner.call.freshness.level = KV_STALE;
     kv_scan(&usage->runner.call, &usage->scan);
     runner_run(&usage->runner);
 }

@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_NATIVE_LIST_USAGE_H
 #define TIERKV_API_NATIVE_LIST_USAGE_H
 
-#include "front/loop.h"
+#include "http/report.h"
 
-void list_usage_endpoint(h2o_req_t *req, struct loop *loop);
+void list_usage_report(struct report *report);
 
 #endif

@@ -117,11 +117,11 @@ static void transferred(struct request *request, const struct replica_operation 
 
     if (!failed(request, operation)) {
         replica_status(request->loop->server->options.replica, &status);
-        done(request, json_pack("{s:s}", "leader", member_name(&status, status.leader_id)));
+        done(request,
+             json_pack("{s:s}", "leader", member_name(&status, operation->change->leader_id)));
     }
 }
 
-/* If another node is known to lead, no change is begun here. */
 static bool leads_elsewhere(struct loop *loop)
 {
     loop_view_renew(loop);
@@ -130,13 +130,14 @@ static bool leads_elsewhere(struct loop *loop)
 
 /* Submits a copy of the change and waits for the replica. */
 static void change_submit(h2o_req_t *req, struct loop *loop, enum replica_operation_type type,
-                          const struct replica_change *change,
+                          struct replica_change *change,
                           void (*replied)(struct request *, const struct replica_operation *))
 {
     struct replica_operation *operation;
     struct request *request;
 
-    if (leads_elsewhere(loop)) {
+    change->forward = forward_wanted(req, loop);
+    if (!change->forward && leads_elsewhere(loop)) {
         respond_redirect(req, loop);
         return;
     }
@@ -342,13 +343,13 @@ static json_t *member_json(const struct replica_member *member, const struct rep
                                    "tooFarBehind", member->too_far_behind));
 }
 
-void members_endpoint(h2o_req_t *req, struct loop *loop)
+void members_report(struct report *report)
 {
+    struct loop *loop = report->loop;
     struct replica_status status;
 
     if (loop_lacks_state(loop)) {
-        respond_unavailable(req, loop, "no_leader", "this node belongs to no cluster yet",
-                            OUTCOME_NONE);
+        report_error(report, 503, "no_leader", "this node belongs to no cluster yet");
         return;
     }
     json_t *members = json_array();
@@ -356,5 +357,5 @@ void members_endpoint(h2o_req_t *req, struct loop *loop)
     for (size_t i = 0; i < status.n_members; i++) {
         json_array_append_new(members, member_json(&status.members[i], &status));
     }
-    respond_object(req, loop, json_pack("{s:o}", "members", members), JSON_COMPACT);
+    report_object(report, json_pack("{s:o}", "members", members), JSON_COMPACT);
 }

@@ -127,9 +127,9 @@ static json_t *status_json(struct http_server *server)
     return object;
 }
 
-void status_endpoint(h2o_req_t *req, struct loop *loop)
+void status_report(struct report *report)
 {
-    respond_object(req, loop, status_json(loop->server), JSON_INDENT(2));
+    report_object(report, status_json(report->loop->server), JSON_INDENT(2));
 }
 
 /* ---- Metrics ---- */

@@ -3,9 +3,9 @@
 #define TIERKV_API_OPS_STATUS_H
 
 #include "base/metrics.h"
-#include "front/loop.h"
+#include "http/report.h"
 
-void status_endpoint(h2o_req_t *req, struct loop *loop);
+void status_report(struct report *report);
 void metrics_endpoint(h2o_req_t *req, struct loop *loop);
 void livez_endpoint(h2o_req_t *req, struct loop *loop);
 void readyz_endpoint(h2o_req_t *req, struct loop *loop);

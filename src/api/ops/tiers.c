@@ -4,7 +4,6 @@
 
 #include "api/ops/cost_query.h"
 #include "base/metrics_system.h"
-#include "http/respond.h"
 #include "monitor/totals.h"
 
 #include "tiers/cost.h"
@@ -16,9 +15,9 @@
 /* Significant digits of a share or a price. */
 #define DIGITS_SENT 6
 
-static void send_figures(h2o_req_t *req, struct loop *loop, json_t *object)
+static void send_figures(struct report *report, json_t *object)
 {
-    respond_object(req, loop, object, JSON_INDENT(2) | JSON_REAL_PRECISION(DIGITS_SENT));
+    report_object(report, object, JSON_INDENT(2) | JSON_REAL_PRECISION(DIGITS_SENT));
 }
 
 /* ---- /tiers ---- */
@@ -171,15 +170,15 @@ static json_t *keep_warm_json(struct tiers *tiers)
     return object;
 }
 
-void tiers_endpoint(h2o_req_t *req, struct loop *loop)
+void tiers_report(struct report *report)
 {
-    const struct totals totals = totals_now(loop->server->options.tiers);
+    const struct totals totals = totals_now(report->loop->server->options.tiers);
     struct tiers_placement placement;
 
-    tiers_placement(loop->server->options.tiers, &placement);
+    tiers_placement(report->loop->server->options.tiers, &placement);
     json_t *object = placement_json(&placement, &totals);
-    json_object_set_new(object, "keep_warm", keep_warm_json(loop->server->options.tiers));
-    send_figures(req, loop, object);
+    json_object_set_new(object, "keep_warm", keep_warm_json(report->loop->server->options.tiers));
+    send_figures(report, object);
 }
 
 /* ---- /tiers/curve ---- */
@@ -200,12 +199,12 @@ static json_t *point_json(const struct tiers_curve *curve, size_t i)
     return object;
 }
 
-void tiers_curve_endpoint(h2o_req_t *req, struct loop *loop)
+void tiers_curve_report(struct report *report)
 {
     struct tiers_curve curve;
     json_t *object = json_object(), *points = json_array();
 
-    tiers_curve(loop->server->options.tiers, &curve);
+    tiers_curve(report->loop->server->options.tiers, &curve);
     /* Without curves there are neither policies nor points. */
     for (size_t i = 0; curve.n_policies > 0 && i < TIERS_CURVE_POINTS; i++) {
         json_array_append_new(points, point_json(&curve, i));
@@ -216,7 +215,7 @@ void tiers_curve_endpoint(h2o_req_t *req, struct loop *loop)
     json_object_set_new(object, "keys_tracked", json_integer(curve.keys_tracked));
     json_object_set_new(object, "samples", json_integer(curve.samples));
     json_object_set_new(object, "samples_dropped", json_integer(curve.samples_dropped));
-    send_figures(req, loop, object);
+    send_figures(report, object);
 }
 
 /* ---- /tiers/cost ---- */
@@ -294,11 +293,10 @@ static bool asked_add(json_t *object, struct tiers *tiers, const struct cost_que
     return true;
 }
 
-void tiers_cost_endpoint(h2o_req_t *req, struct loop *loop)
+void tiers_cost_report(struct report *report)
 {
-    const struct http_server_options *options = &loop->server->options;
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-    const h2o_iovec_t query = h2o_iovec_init(req->path.base + at, req->path.len - at);
+    const struct http_server_options *options = &report->loop->server->options;
+    const h2o_iovec_t query = report->query;
     struct cost_query asked = {.input = {.prices = options->tier_prices,
                                          .latencies = options->tier_latencies,
                                          .target_us = options->tier_latencies.ssd},
@@ -310,26 +308,24 @@ void tiers_cost_endpoint(h2o_req_t *req, struct loop *loop)
     const char *error = NULL;
 
     if (!cost_query_parse(query.base, query.len, &asked, &error)) {
-        respond_error(req, loop, 400, "bad_query", error, OUTCOME_NONE);
+        report_error(report, 400, "bad_query", error);
         return;
     }
     if (tiers_cost_measure(options->tiers, &asked.input, &measured) != 0) {
-        respond_unavailable(req, loop, "no_curve",
-                            "no reads were sampled yet, or the setting curve is off", OUTCOME_NONE);
+        report_error(report, 503, "no_curve",
+                     "no reads were sampled yet, or the setting curve is off");
         return;
     }
     if (tiers_cost(&asked.input, &cost) != 0 ||
         tiers_cost_of(&asked.input, measured.hot_bytes, measured.warm_bytes, &now) != 0) {
-        respond_error(req, loop, 400, "bad_query", "a price or a latency is out of range",
-                      OUTCOME_NONE);
+        report_error(report, 400, "bad_query", "a price or a latency is out of range");
         return;
     }
     json_t *object = cost_json(&asked.input, &cost, &now);
     if (!asked_add(object, options->tiers, &asked, &measured)) {
         json_decref(object);
-        respond_error(req, loop, 400, "bad_query", "policy must be one of those in /tiers/curve",
-                      OUTCOME_NONE);
+        report_error(report, 400, "bad_query", "policy must be one of those in /tiers/curve");
         return;
     }
-    send_figures(req, loop, object);
+    send_figures(report, object);
 }

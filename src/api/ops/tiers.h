@@ -7,10 +7,10 @@
 #ifndef TIERKV_API_OPS_TIERS_H
 #define TIERKV_API_OPS_TIERS_H
 
-#include "front/loop.h"
+#include "http/report.h"
 
-void tiers_endpoint(h2o_req_t *req, struct loop *loop);
-void tiers_curve_endpoint(h2o_req_t *req, struct loop *loop);
-void tiers_cost_endpoint(h2o_req_t *req, struct loop *loop);
+void tiers_report(struct report *report);
+void tiers_curve_report(struct report *report);
+void tiers_cost_report(struct report *report);
 
 #endif

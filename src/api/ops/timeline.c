@@ -2,8 +2,6 @@
 #include "api/ops/timeline.h"
 
 #include "base/events.h"
-#include "http/parameters.h"
-#include "http/respond.h"
 #include "monitor/monitor.h"
 #include "monitor/series.h"
 
@@ -63,28 +61,23 @@ static json_t *events_json(void)
     return json_pack("{so}", "events", array);
 }
 
-void status_series_endpoint(h2o_req_t *req, struct loop *loop)
+void status_series_report(struct report *report)
 {
     static const struct parameter after = {.name = "after",
                                            .kind = PARAMETER_NUMBER,
                                            .max = INT64_MAX,
                                            .allowed = "a Unix time in milliseconds"};
     static const struct parameter_list parameters = {"after and node", &after, 1};
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-    const h2o_iovec_t query = h2o_iovec_init(req->path.base + at, req->path.len - at);
-    char error[URI_ERROR_BYTES];
     uint64_t after_ms = 0;
 
-    if (!parameters_parse(&parameters, query.base, query.len, &after_ms, sizeof(after_ms), NULL,
-                          error)) {
-        respond_error(req, loop, 400, "invalid_query", error, OUTCOME_NONE);
+    if (!report_query_read(report, &parameters, &after_ms, sizeof(after_ms), NULL)) {
         return;
     }
-    respond_object(req, loop, series_json(loop->server->options.replica, after_ms),
-                   JSON_COMPACT | JSON_REAL_PRECISION(6));
+    report_object(report, series_json(report->loop->server->options.replica, after_ms),
+                  JSON_COMPACT | JSON_REAL_PRECISION(6));
 }
 
-void status_events_endpoint(h2o_req_t *req, struct loop *loop)
+void status_events_report(struct report *report)
 {
-    respond_object(req, loop, events_json(), JSON_COMPACT);
+    report_object(report, events_json(), JSON_COMPACT);
 }

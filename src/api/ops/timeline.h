@@ -2,9 +2,9 @@
 #ifndef TIERKV_API_OPS_TIMELINE_H
 #define TIERKV_API_OPS_TIMELINE_H
 
-#include "front/loop.h"
+#include "http/report.h"
 
-void status_series_endpoint(h2o_req_t *req, struct loop *loop);
-void status_events_endpoint(h2o_req_t *req, struct loop *loop);
+void status_series_report(struct report *report);
+void status_events_report(struct report *report);
 
 #endif

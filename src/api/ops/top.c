@@ -5,8 +5,6 @@
 #include "base/utf8.h"
 #include "common/base64.h"
 #include "front/caller.h"
-#include "http/caller.h"
-#include "http/respond.h"
 #include "monitor/top.h"
 #include "watch/ranges.h"
 
@@ -59,18 +57,17 @@ static json_t *top_json(struct loop *loop, const struct caller *caller, enum top
     return json_pack("{sf so}", "seconds", seconds, "top", rows);
 }
 
-void tiers_top_endpoint(h2o_req_t *req, struct loop *loop)
+void tiers_top_report(struct report *report)
 {
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-    const h2o_iovec_t query = h2o_iovec_init(req->path.base + at, req->path.len - at);
+    const h2o_iovec_t query = report->query;
     const bool by_prefix = h2o_memis(query.base, query.len, H2O_STRLIT("by=prefix"));
 
     if (!by_prefix && query.len > 0 && !h2o_memis(query.base, query.len, H2O_STRLIT("by=key"))) {
-        respond_error(req, loop, 400, "invalid_query",
-                      "/tiers/top takes the parameter by, which is key or prefix", OUTCOME_NONE);
+        report_error(report, 400, "invalid_query",
+                     "/tiers/top takes the parameter by, which is key or prefix");
         return;
     }
-    respond_object(req, loop,
-                   top_json(loop, caller_of(req), by_prefix ? TOP_BY_PREFIX : TOP_BY_KEY),
-                   JSON_COMPACT | JSON_REAL_PRECISION(6));
+    report_object(report,
+                  top_json(report->loop, report->caller, by_prefix ? TOP_BY_PREFIX : TOP_BY_KEY),
+                  JSON_COMPACT | JSON_REAL_PRECISION(6));
 }

@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_OPS_TOP_H
 #define TIERKV_API_OPS_TOP_H
 
-#include "front/loop.h"
+#include "http/report.h"
 
-void tiers_top_endpoint(h2o_req_t *req, struct loop *loop);
+void tiers_top_report(struct report *report);
 
 #endif

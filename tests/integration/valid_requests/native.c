@@ -22,7 +22,7 @@ const struct word native_words[] = {
     {"change", "~(~(dry_run&)~(locked=$lock&token=$fence&))"},
     {"author", "~(tierkv-by: ann\n)~(tierkv-note: why\n)~(idempotency-key: (0|1|2|3)(0|1|2|3)\n)"},
     {"conditions", "$author~(if-match: '@'\n|if-none-match: '@'\n|if-(none-|)match: \\*\n)"},
-    {"watch", "/watch?(key=$key|prefix=$prefix)&(after=@&|after=@&|initial=true&|)~(wait=$wait)"},
+    {"watch", "/watch?(key=$key|prefix=$prefix)&(after=@&|after=@&|initial=true&|)~(values=false&)~(wait=$wait)"},
     {"if", "{('key':'$key'|'key_base64':<$key>),~('not':$flag,)('revision':@|'created':@|'version':(0|1|2)|"
            "'value':'$small'|'value_base64':<$small>|'exists':(true|false)|'lease':'$own_lease'|'token':$fence)},"},
     {"then", "{^(('put':'$key'|'put_base64':<$key>),('value':'$value'|'value_base64':<$small>),~('flags':7,)~('keep':$flag,)"
@@ -68,6 +68,8 @@ const struct generator native_generators[] = {
 
     {3, "^(GET|HEAD) /(livez|readyz|readyz?exclude=no_space|leader|status|metrics|members|tiers|tiers/curve)"},
     {1, "GET /(status/events|status/series~(?after=(0|1800000000000))|tiers/top~(?by=(key|prefix)))"},
+    {1, "^(GET|HEAD) /watchers?(key=$key|prefix=$prefix)~(&node=n0)"},
+    {1, "^(GET|HEAD) /(status|members|tiers|tiers/usage)?node=n0"},
     {2, "^(GET|HEAD) /tiers/usage?prefix=$prefix"},
     {1, "GET /tiers/cost?~(hot_bytes=4194304&)~(warm_bytes=0&)~(policy=arc&)"
         "~(latency_us=(1|50|9000)&)~(quantile=0.99&)~(memory=4&ssd=0.1&hdd=0.02&)"
