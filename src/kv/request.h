@@ -157,6 +157,8 @@ struct kv_result {
 
 /* ---- Leases ---- */
 
+#define KV_LEASE_MS_FOREVER (UINT64_C(1) << 42) /* The TTL of a session without one */
+
 struct kv_lease {
     uint64_t id;
     bool exists;

@@ -130,8 +130,10 @@ static enum kv_step page_taken(struct kv_call *call)
         const struct tiers_row *row = &range->rows[i];
         key = (struct kv_bytes){row->key, row->key_len};
         found->bytes += row->key_len + (row->value != NULL ? row->value_len : 0);
+        /* The cursor is to name a lock: the caller may have no right to list other keys. */
+        const bool may_end = scan->kind != KV_SCAN_LOCKS || row->claims.holder != 0;
         if (found->examined == SCAN_KEYS_MAX ||
-            (found->rows.n > 0 && found->rows.n == scan->limit) ||
+            (found->rows.n > 0 && found->rows.n == scan->limit && may_end) ||
             (found->examined > 0 && found->bytes > SCAN_BYTES_MAX)) {
             return walk_end(call, key);
         }

@@ -271,6 +271,9 @@ static void locks_are_found_among_few_and_many_leased_keys(void **state)
     for (size_t leased = 1000; leased <= 5000; leased += 4000) {
         keys_put("leased", leased, ",'lease':'7'");
         assert_int_equal(sum("/lock?limit=1", "locks", 1), 3);
+        rights_do(&rights, "PUT", "/key/app/lock-less", "plain");
+        get(200, "/lock?prefix=app/l&limit=1");
+        assert_null(part("next"));
         get(200, "/lock?prefix=app/");
         assert_string_equal(text("locks.0.value"), "me");
         assert_string_equal(text("locks.0.lease"), "7");

@@ -19,8 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEASE_MS_FOREVER (UINT64_C(1) << 42)
-#define WAITS_MAX        64 /* Each takes memory of the request. Then it is answered, and comes again */
+#define WAITS_MAX 64 /* Each takes memory of the request. Then it is answered, and comes again */
 
 /* ---- Their JSON ---- */
 
@@ -270,7 +269,7 @@ static void session_create(struct request *request)
     kv_lease_grant(
         &runner->call,
         &(struct kv_grant){.id = session->lease,
-                           .ttl_ms = body.ttl_ms > 0 ? 2 * body.ttl_ms : LEASE_MS_FOREVER,
+                           .ttl_ms = body.ttl_ms > 0 ? 2 * body.ttl_ms : KV_LEASE_MS_FOREVER,
                            .kind = h2o_strdup(&request->req->pool, body.text, SIZE_MAX).base,
                            .deletes = body.deletes,
                            .delay_ms = body.delay_ms});

@@ -33,7 +33,7 @@ uint64_t lease_id_read(const char *text, size_t n)
 
     for (size_t i = 0; i < n; i++) {
         uint64_t digit = (uint64_t)(text[i] - '0');
-        if (digit > 9 || id > (INT64_MAX - digit) / 10) {
+        if (digit > 9 || id > (UINT64_MAX - digit) / 10) {
             return 0;
         }
         id = 10 * id + digit;
@@ -145,7 +145,7 @@ bool lease_id_member_read(h2o_req_t *req, struct loop *loop, const struct body_o
         return true;
     }
     id = lease_id_read(member->value, member->value_len);
-    if (id == 0) {
+    if (id == 0 || id > INT64_MAX) {
         id_refuse(req, loop);
         return false;
     }

@@ -18,7 +18,7 @@ void lease_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t 
 /* Whether this node leads, or asks the leader for the client. If not, the request was redirected. */
 bool lease_is_taken_here(h2o_req_t *req, struct loop *loop);
 
-/* Ids are numbers from 1 to 2^63-1, in decimal. 0: it is none. */
+/* Ids are numbers in decimal. Those from 2^63 on are etcd's negative ones. 0: it is none. */
 uint64_t lease_id_read(const char *text, size_t n);
 void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES]);
 /* Adds a member in seconds, with the decimals that it needs. */

@@ -28,7 +28,7 @@ static void id_write(struct text *text, const char *name, uint64_t id)
 static void lease_write(struct text *text, const struct kv_lease *lease)
 {
     id_write(text, "lease", lease->id);
-    if (lease->ttl_ms > 0) {
+    if (lease->ttl_ms > 0 && lease->ttl_ms != KV_LEASE_MS_FOREVER) {
         lease_seconds_write(text, "ttl", lease->ttl_ms);
         lease_seconds_write(text, "left", lease->left_ms);
     }

@@ -83,7 +83,10 @@ bool cost_query_parse(const char *text, size_t n, struct cost_query *query, cons
             return false;
         }
         if (figure != NULL && !number_parse(equals + 1, (size_t)(stop - equals - 1), figure)) {
-            *ret_error = "a parameter must be a decimal number such as 0.08";
+            *ret_error =
+                figure == &query->hot_bytes || figure == &query->warm_bytes
+                    ? "hot_bytes and warm_bytes are plain numbers of bytes, such as 2097152"
+                    : "a parameter must be a decimal number such as 0.08";
             return false;
         }
         text = stop + 1;
