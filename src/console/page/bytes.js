@@ -5,8 +5,8 @@ const STRAY_BASE = 0xdc00;
 const STRAY = /[\udc80-\udcff]/u;
 const CHARACTER_OR_STRAY = new RegExp('((?:[\xc2-\xdf]|\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f]'
   + '|(?:\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf])[\x80-\xbf])|[\x80-\xff]', 'g');
-/** Control, bidirectional and other characters that a reader would miss, except tab and newline. */
-export const HIDDEN = /(?![\t\n])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+/** Control, bidirectional and other characters that a reader would miss, except tab and blank. */
+export const HIDDEN = /(?![\t ])[\p{Cc}\p{Cf}\p{Cs}\p{Z}]/u;
 
 /** @param {number} code */
 export const hex = (code, digits = 2) => code.toString(16).toUpperCase().padStart(digits, '0');
@@ -56,7 +56,8 @@ export function field(name, text) {
 export function spell(character) {
   const code = character.codePointAt(0) ?? 0;
   if (STRAY.test(character)) return `\\x${hex(code - STRAY_BASE)}`;
-  return {0: 'NUL', 9: 'TAB', 10: 'LF', 13: 'CR', 0xfeff: 'BOM'}[code] ?? `U+${hex(code, 4)}`;
+  return {0: 'NUL', 9: 'TAB', 10: 'LF', 13: 'CR', 32: 'SP', 0xa0: 'NBSP', 0xfeff: 'BOM'}[code]
+    ?? `U+${hex(code, 4)}`;
 }
 
 /** Quotes a word for a shell. @param {string} word */

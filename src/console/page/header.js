@@ -1,7 +1,9 @@
 // The bar above every screen, and the banners below it.
 import {get, hasStatus} from './api.js';
+import {dialog} from './dialog.js';
 import {h, keep, update} from './dom.js';
 import {plural} from './format.js';
+import {drafts} from './keys/drafts.js';
 import {isExposed, signOut} from './login.js';
 import {Source} from './panel.js';
 import {link, may, onSession, route, session, setSession} from './session.js';
@@ -12,7 +14,19 @@ import {attempt, icon, mark, menu, success, visible, warning} from './widgets.js
 const PULSE_MS = 5000;
 const SILENCE_MS_MAX = 3000;
 
-export const openSearch = attempt(async () => (await import('./search.js')).search());
+/** Keeps what the user types while the search loads. */
+export const openSearch = attempt(async () => {
+  const loading = new AbortController();
+  let typed = '';
+  addEventListener('keydown', event => {
+    if (event.key.length > 1 || event.ctrlKey || event.metaKey) return;
+    typed += event.key;
+    event.preventDefault();
+    event.stopPropagation();
+  }, {capture: true, signal: loading.signal});
+  const {search} = await import('./search.js').finally(() => loading.abort());
+  search(typed);
+});
 
 /** Only the leader knows who responds. @param {AbortSignal} signal @returns {Promise<Member[]>} */
 async function loadMembers(signal) {
@@ -62,12 +76,25 @@ function banners() {
   ].map(text => text && h('p.banner', null, warning(text)));
 }
 
+function leave() {
+  const {length} = drafts.all;
+  if (!length) return signOut();
+  return dialog(`Discard ${plural(length, 'draft')}?`, h('p', null, 'Your drafts are not published, and will be lost.'),
+    {action: 'Discard', submit: signOut});
+}
+
+function draftBadge() {
+  const {length} = drafts.all;
+  return length > 0 && h('span.badge', {title: `${plural(length, 'draft')} to publish`}, length,
+    h('span.unseen', null, ' to publish'));
+}
+
 /** @param {import('./session.js').Identity} identity */
 function account({user, by, roles, checked}) {
   if (by === 'none') return checked && h('button', {click: () => setSession('refused', true)}, 'Sign in');
   return menu(`Account of ${user}`, [h('span.user', null, visible(user)), icon('open')],
     h('p.muted', null, roles.length ? ['Roles: ', visible(roles.join(', '))] : 'No roles'),
-    h('button', {click: signOut}, sessionStorage.getItem('token') ? 'Sign out' : 'Discard all drafts'));
+    h('button', {click: leave}, sessionStorage.getItem('token') ? 'Sign out' : 'Discard all drafts'));
 }
 
 /** @param {Record<string, {title: string}>} pages @param {AbortSignal} signal */
@@ -82,7 +109,8 @@ export function header(pages, signal) {
       h('a.brand', {href: '#/'}, mark(), 'TierKV'),
       identity.datacenter && h('span.datacenter', null, identity.datacenter),
       h('nav', {'aria-label': 'Screens'}, Object.entries(pages).map(([page, {title}]) =>
-        h('a', {href: link(page), 'aria-current': page === route().page && 'page'}, title))),
+        h('a', {href: link(page), 'aria-current': page === route().page && 'page'},
+          title, page === 'keys' && draftBadge()))),
       h('button.find', {click: openSearch, 'aria-keyshortcuts': '/'},
         icon('search'), h('span', null, 'Find a key or value'), h('kbd', {'aria-hidden': true}, '/')),
       state && h('a.state', {href: link('cluster')}, state),
@@ -93,5 +121,6 @@ export function header(pages, signal) {
   pulse.subscribe(draw);
   onSession(['identity', 'leaderless', 'paused', 'refused'], signal, draw);
   addEventListener('hashchange', draw, {signal});
+  drafts.addEventListener('change', draw, {signal});
   return element;
 }

@@ -6,7 +6,7 @@ import {h, stylesheet} from './dom.js';
 import {plural} from './format.js';
 import {Source, empty, panel} from './panel.js';
 import {keyLink} from './session.js';
-import {icon, segments, visible, warning} from './widgets.js';
+import {icon, segments, spelled, visible, warning} from './widgets.js';
 
 /** @typedef {{contains: string, prefix: string, in: 'keys' | 'values', cold: boolean}} Question */
 /** @typedef {{keys: unknown[], examined: number, skipped: number, next?: string}} Found */
@@ -39,9 +39,9 @@ async function find(question, earlier, signal) {
 function highlighted(text, part) {
   const [haystack, needle] = [text, part].map(one => one.replace(/[A-Z]/g, letter => letter.toLowerCase()));
   const start = haystack.indexOf(needle);
-  if (start < 0) return visible(text);
+  if (start < 0) return spelled(text);
   const end = start + part.length;
-  return [visible(text.slice(0, start)), h('mark', null, visible(text.slice(start, end))), visible(text.slice(end))];
+  return [spelled(text.slice(0, start)), h('mark', null, spelled(text.slice(start, end))), spelled(text.slice(end))];
 }
 
 /** @param {unknown} row @param {string} part */
@@ -64,11 +64,12 @@ function navigate(event) {
   event.preventDefault();
 }
 
-export function search() {
+/** @param {string} typed the beginning of the text to find */
+export function search(typed) {
   if (document.querySelector('dialog')) return;
   const open = new AbortController();
   /** @type {Question} */
-  const question = {contains: '', prefix: '', in: 'keys', cold: false};
+  const question = {contains: typed, prefix: '', in: 'keys', cold: false};
   let earlier = NOTHING;
   const source = new Source(open.signal, async signal => {
     if (question.contains) await new Promise(resolve => setTimeout(resolve, TYPING_PAUSE_MS));
@@ -80,6 +81,7 @@ export function search() {
     earlier = NOTHING;
     source.reset();
   }
+  const places = segments('Search in', ['Names', 'Values'], 0, i => ask({in: i ? 'values' : 'keys'}));
   /** @param {Found} found */
   function goOn(found) {
     earlier = found;
@@ -91,7 +93,8 @@ export function search() {
     if (!question.contains) return empty('Type a part of a name or of a value. Searching moves no data between tiers.');
     return [
       keys.length ? h('ul', null, keys.map(row => match(row, question.contains)))
-        : empty(next ? 'No match so far.' : 'No match.'),
+        : empty([next ? 'No match so far. ' : 'No match. ', question.in === 'keys'
+          && h('button.link', {click: () => places.querySelectorAll('button')[1].click()}, 'Search the values')]),
       h('div.tools.small', null,
         h('span.muted', {role: 'status'}, `${plural(keys.length, 'match', 'matches')} in ${plural(examined, 'key')}`),
         skipped > 0 && [warning(`Skipped ${plural(skipped, 'value')} on the hard disk.`),
@@ -106,9 +109,9 @@ export function search() {
   const element = modal('search', 'Search',
     h('div.row.query', null, icon('search'), input('Find a key or value', 'contains'),
       h('button.plain', {'aria-label': 'Close', click: () => element.close()}, icon('close'))),
-    h('div.row', null, segments('Search in', ['Names', 'Values'], 0, i => ask({in: i ? 'values' : 'keys'})),
-      input('Only under this prefix', 'prefix')),
+    h('div.row', null, places, input('Only under this prefix', 'prefix')),
     panel(source, 'read', render));
+  element.querySelector('input')?.setRangeText(typed, 0, 0, 'end');
   element.addEventListener('keydown', navigate);
   element.addEventListener('close', () => open.abort());
 }

@@ -1,5 +1,5 @@
 // What all screens share: who the user is, what is known of the cluster, and where in the console we are.
-import {decode, encode} from './bytes.js';
+import {decode, encode, fieldOf, toBinary} from './bytes.js';
 
 /**
  * @typedef {{user: string, by: string, roles: string[], checked: boolean, datacenter?: string, allow?: string[],
@@ -34,6 +34,17 @@ export function onSession(names, signal, listener) {
 export function may(right) {
   const {checked, allow = []} = session.identity ?? {checked: true};
   return !checked || allow.includes('admin') || allow.includes(right);
+}
+
+/** Whether a grant lets the user write a key. Also only a hint. @param {string} key */
+export function mayWrite(key) {
+  const name = toBinary(key);
+  return may('admin') || (session.identity?.grants ?? []).some(grant => {
+    const [exact, prefix, from, to] = ['key', 'prefix', 'from', 'to']
+      .map(part => part in grant || `${part}_base64` in grant ? toBinary(fieldOf(grant, part)) : null);
+    return grant.allow.includes('write') && (name === exact || (prefix !== null && name.startsWith(prefix))
+      || (from !== null && name >= from && (!to || name < to)));
+  });
 }
 
 /** The address of a page, such as link('keys', KEY). @param {string} page */

@@ -60,11 +60,13 @@ export function split(amounts) {
     amounts.map((amount, i) => amount > 0 && h(`i.${TIERS[i]}`, {'--w': amount / total})));
 }
 
-/** Shows a line of foreign text, with its hidden characters spelled out. @param {string} text @returns {Child} */
-export function visible(text) {
-  return text.split(new RegExp(`(\n|${HIDDEN.source})`, 'u'))
-    .map((part, i) => i % 2 ? h('span.control', null, spell(part)) : part);
-}
+/** @param {RegExp} hidden with one group @returns {(text: string) => Child} */
+const speller = hidden => text =>
+  text.split(hidden).map((part, i) => i % 2 ? h('span.control', null, spell(part)) : part);
+/** Shows a piece of a value, with its hidden characters spelled out. */
+export const spelled = speller(new RegExp(`(${HIDDEN.source})`, 'u'));
+/** Shows a name or a note. It also spells out tabs, and blanks that are doubled or at either end. */
+export const visible = speller(new RegExp(`(${HIDDEN.source}|\t|^ | (?= |/?$))`, 'u'));
 
 /** @param {string} classes @param {string} title @param {Child} aside @param {Child[]} body */
 export function card(classes, title, aside, ...body) {

@@ -24,9 +24,13 @@ const ONLY_DRAFTS = 'Nothing changes until you publish.';
 const named = name => h('code', null, visible(name));
 
 /** @param {Draft[]} added */
-function replacing(added) {
-  const n = added.filter(({key}) => drafts.get(key)).length;
-  return n > 0 && h('p', null, warning(`This replaces ${plural(n, 'draft')} of yours.`));
+function caveats(added) {
+  const replaced = added.filter(({key}) => drafts.get(key)).length;
+  const permanent = added.filter(draft => draft.losesExpiry).length;
+  return [
+    replaced > 0 && `This replaces ${plural(replaced, 'draft')} of yours.`,
+    permanent > 0 && `${plural(permanent, 'key')} had a TTL or a lease, and will now be permanent.`,
+  ].map(text => text && h('p', null, warning(text)));
 }
 
 /** @param {Draft[]} added @param {string} href where to review them, if the user is on another screen */
@@ -65,7 +69,7 @@ export function upload(entry) {
   dialog('Upload a value', [
     labeled('File', h('input', {type: 'file', name: 'file', required: true})),
     h('p.muted', null, `The file becomes the value, byte for byte. ${ONLY_DRAFTS}`),
-    replacing([draft]),
+    caveats([draft]),
   ], {
     action: 'Create draft',
     async submit(fields) {
@@ -77,18 +81,22 @@ export function upload(entry) {
 }
 
 /** @param {Entry} now @param {Entry} then @returns {Draft} */
-const restoring = (now, then) => ({...draftOf(now, then.value), flags: then.flags});
+function restoring(now, then) {
+  const losesExpiry = !now.revision && Boolean(then.lease ?? then.expires_ms);
+  return {...draftOf(now, then.value), flags: then.flags, losesExpiry};
+}
 
-/** @param {Entry} then */
-export async function restoreKey(then) {
+/** @param {Entry} then @param {Entry} [undone] what the change that is being undone made of it */
+export async function restoreKey(then, undone) {
   const now = await readKey(then.key);
   const added = [restoring(now, then)];
   await dialog('Restore a key', [
     h('p', null, named(then.key),
       then.revision ? ` gets its value of revision ${count(then.revision)}. ` : ' is deleted. ', ONLY_DRAFTS),
     h('div.framed', {tabindex: 0}, diffView(now.value, then.value, 3)),
-    replacing(added),
-  ], {wide: true, action: 'Create draft', submit: () => add(added, keyLink(then.key))});
+    undone && undone.revision !== now.revision && h('p', null, warning('This also undoes the key’s later changes.')),
+    caveats(added),
+  ], {wide: true, action: now.value === then.value ? '' : 'Create draft', submit: () => add(added, keyLink(then.key))});
 }
 
 /**
@@ -100,15 +108,17 @@ export async function restoreKey(then) {
 async function propose(title, prefix, {plan, describe, fields, check}) {
   const open = new AbortController();
   const source = new Source(open.signal, plan);
-  await dialog(title, [panel(source, 'read', planned => [describe(planned), replacing(planned)]), fields], {
+  const summary = panel(source, 'read', planned => [describe(planned), caveats(planned)]);
+  const closed = dialog(title, [summary, fields], {
     action: 'Create drafts',
     submit() {
-      if (!source.data) throw source.error ?? new Error('the keys are still being read');
-      if (source.data.length > DRAFTS_MAX) throw new Error(`one revision changes at most ${count(DRAFTS_MAX)} keys`);
       check?.();
-      add(source.data, link('keys', folderOf(prefix)));
+      add(source.data ?? [], link('keys', folderOf(prefix)));
     },
   });
+  source.subscribe(() => summary.closest('form')?.querySelector('[type=submit]')
+    ?.toggleAttribute('disabled', !source.data?.length || source.data.length > DRAFTS_MAX));
+  await closed;
   open.abort();
 }
 
@@ -154,12 +164,16 @@ export function restorePrefix(prefix, revision) {
 export function deletePrefix(prefix) {
   const input = h('input.key', {spellcheck: 'false', autocomplete: 'off'});
   return propose('Delete a folder', prefix, {
-    plan: async signal =>
-      (await listAll({prefix}, DRAFTS_MAX, signal)).map(({key, revision}) => ({key, revision, value: null})),
+    async plan(signal) {
+      const unpublished = drafts.all.filter(({key, revision}) => !revision && key.startsWith(prefix));
+      const stored = (await listAll({prefix}, DRAFTS_MAX, signal)).map(({key, revision}) => ({key, revision}));
+      return [...unpublished, ...stored].map(draft => ({...draft, value: null}));
+    },
     describe: ({length}) => length > DRAFTS_MAX
       ? [h('p', null, named(prefix), ` has more than ${count(DRAFTS_MAX)} keys. Use the command line:`),
         command(`tierkv del --prefix ${shellQuote(prefix)}`)]
-      : h('p', null, 'This deletes ', h('b', null, plural(length, 'key')), ' under ', named(prefix), '. ', ONLY_DRAFTS),
+      : h('p', null, 'This deletes ', h('b', null, plural(length, 'key')), ' under ', named(prefix),
+        `. ${ONLY_DRAFTS} Keys that others create until then will stay.`),
     fields: labeled('Type the prefix to confirm', input),
     check() {
       // Hidden characters may be typed as they are spelled out.

@@ -2,7 +2,7 @@
 import {sizeOf} from '../bytes.js';
 import {h, keep, update} from '../dom.js';
 import {bytes, plural} from '../format.js';
-import {visible} from '../widgets.js';
+import {spelled} from '../widgets.js';
 import {commonEnds, hunksOf, linesOf} from './hunks.js';
 import {whyNotText} from './store.js';
 
@@ -24,14 +24,14 @@ function marked(text, other) {
   let [start, end] = [head, text.length - tail];
   while (IN_WORD.test(text.charAt(start - 1))) start--;
   while (IN_WORD.test(text.charAt(end))) end++;
-  return [visible(clipStart(text.slice(0, start))), h('mark', null, visible(text.slice(start, end))),
-    visible(clipEnd(text.slice(end)))];
+  return [spelled(clipStart(text.slice(0, start))), h('mark', null, spelled(text.slice(start, end))),
+    spelled(clipEnd(text.slice(end)))];
 }
 
 /** @param {Line} line */
 function row({kind, number, text, other}) {
   return h(`div.line.${kind}`, null, h('span.no', null, number), h('span.sign', null, SIGNS[kind]),
-    h('code', null, other === undefined ? visible(text) : marked(text, other)));
+    h('code', null, other === undefined ? spelled(text) : marked(text, other)));
 }
 
 /** @param {string[]} old @param {string[]} now @param {number} context unchanged lines around each change */

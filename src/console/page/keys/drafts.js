@@ -10,6 +10,7 @@ import {onSession, session} from '../session.js';
  * @property {string | null} [base] the value at that revision, if it was read
  * @property {string | null} value null deletes the key
  * @property {string} [flags] of a deleted key that is restored
+ * @property {boolean} [losesExpiry] that key had a TTL or a lease, and comes back without
  */
 
 /** The most keys that one transaction can depend on. */
@@ -48,7 +49,7 @@ class Drafts extends EventTarget {
 
   #load() {
     const item = `drafts of ${session.identity?.user}`;
-    if (item === this.#item) return;
+    if (!session.identity || item === this.#item) return;
     /** @type {{note?: string, all?: Draft[]}} */
     const {note = '', all = []} = JSON.parse(sessionStorage.getItem(item) ?? '{}');
     this.#item = item;

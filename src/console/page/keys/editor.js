@@ -32,6 +32,16 @@ function breakLine(view) {
   view.replaceSelection((crlf ? '\r\n' : '\n') + /^[ \t]*/.exec(text.slice(0, ch)), 'end', '+input');
 }
 
+/**
+ * Takes text that comes without a key press, as from a touch keyboard. CodeMirror would leave it selected.
+ * @param {any} view @param {InputEvent} event
+ */
+function insertText(view, event) {
+  if (event.inputType !== 'insertText' || event.isComposing || !event.data) return;
+  event.preventDefault();
+  if (!view.isReadOnly()) view.replaceSelection(event.data, 'end', '+input');
+}
+
 export class Editor {
   element = keep(h('div.editor'));
   #view = CodeMirror(this.element, {
@@ -54,6 +64,7 @@ export class Editor {
   /** @param {(value: string) => void} edited */
   constructor(edited) {
     Object.assign(this.#view.getInputField(), {role: 'textbox', ariaMultiLine: 'true'});
+    this.element.addEventListener('beforeinput', event => insertText(this.#view, event));
     this.#view.on('changes', () => {
       const value = this.#view.getValue();
       if (value === this.#value) return;

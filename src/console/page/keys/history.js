@@ -29,7 +29,7 @@ export class KeyHistory {
     this.element = card('', 'History', null, panel(this.source, 'read', page => [
       h('span.muted.corner', {title: 'The history has all changes from then on'}, since(page)),
       page.versions.length ? h('ol.history', null, page.versions.map((version, i) => this.#item(version, i === 0)))
-        : empty('No versions yet. Publishing makes the first.'),
+        : empty('No versions in this part of the history.'),
       page.next && this.#limit < VERSIONS_MAX && h('button', {click: () => this.#showOlder()}, 'Older'),
     ]));
     /** @type {number | undefined} */
@@ -53,7 +53,8 @@ export class KeyHistory {
   async #details({revision, deleted}) {
     const then = deleted ? absent(this.#key) : await readKey(this.#key, revision);
     const now = this.#entry.data ?? await readKey(this.#key);
-    const folder = folderOf(this.#key);
+    // Before `oldest`, only single keys have versions.
+    const folder = revision >= (this.source.data?.oldest ?? 0) && folderOf(this.#key);
     return [
       h('p.muted.small', null, 'Restoring it would change:'),
       h('div.framed', {tabindex: 0}, diffView(now.value, then.value, 0)),

@@ -3,12 +3,13 @@ import {encode} from '../bytes.js';
 import {h, update} from '../dom.js';
 import {bytes, count, duration} from '../format.js';
 import {Source} from '../panel.js';
+import {mayWrite} from '../session.js';
 import {MEDIUM, copy, fact, icon, mark, menu} from '../widgets.js';
 import {download, upload} from './actions.js';
 import {draftOf, drafts} from './drafts.js';
 import {KeyHistory} from './history.js';
 import {curl, title} from './parts.js';
-import {absent, listOne, readKey} from './store.js';
+import {absent, list, listOne, readKey} from './store.js';
 import {ValueCard} from './value.js';
 import {watchersCard} from './watchers.js';
 
@@ -19,7 +20,10 @@ const REFRESH_MS = 3000;
 /** Reads the value only if it is not the known one. @param {string} key @param {Entry} [known] */
 async function loadEntry(key, known) {
   const row = await listOne(key, {details: true});
-  if (!row) return absent(key);
+  if (!row) {
+    const below = await list({prefix: `${key}/`, limit: 1}).catch(() => null);
+    return {...absent(key), hasFolder: below?.keys.length > 0};
+  }
   return row.revision === known?.revision ? {...row, value: known.value} : {...row, ...await readKey(key)};
 }
 
@@ -40,12 +44,13 @@ function facts({tier, heat = 0, size = 0, revision, flags, lease, lock, expires_
 function actions(entry) {
   const {key} = entry;
   const {value} = drafts.get(key) ?? entry;
+  const disabled = !mayWrite(key);
   return [
     h('button', {click: () => copy(curl(`key/${encode(key)}?raw`))}, icon('copy'), 'Copy as curl'),
     menu('More actions', icon('more'),
       value !== null && h('button', {click: () => download(key, value)}, 'Download'),
-      h('button', {click: () => upload(entry)}, 'Upload…'),
-      value !== null && h('button', {click: () => drafts.set(draftOf(entry, null))}, 'Delete')),
+      h('button', {click: () => upload(entry), disabled}, 'Upload…'),
+      value !== null && h('button', {click: () => drafts.set(draftOf(entry, null)), disabled}, 'Delete')),
   ];
 }
 
@@ -54,14 +59,14 @@ export function keyView(key, signal) {
   /** @type {Source<Entry>} */
   const source = new Source(signal, () => loadEntry(key, source.data), REFRESH_MS);
   const history = new KeyHistory(key, source);
-  const [tools, list] = [h('div.push.tools'), h('dl.facts')];
+  const [tools, about] = [h('div.push.tools'), h('dl.facts')];
   source.subscribe(() => {
     update(tools, source.data && actions(source.data));
-    update(list, source.data && facts(source.data));
+    update(about, source.data && facts(source.data));
   });
   drafts.addEventListener('published', () => source.reset(), {signal});
   return {
-    middle: [h('div.row.top', null, title(key), tools), list, new ValueCard(source).element],
+    middle: [h('div.row.top', null, title(key), tools), about, new ValueCard(source).element],
     right: [watchersCard({key}, signal, history.source), history.element],
   };
 }

@@ -8,7 +8,11 @@ import {attempt, visible} from '../widgets.js';
 import {folderOf, foldersOf} from './store.js';
 
 /** Makes a listener that loads the actions first. @param {(actions: typeof import('./actions.js')) => unknown} use */
-export const act = use => attempt(async () => use(await import('./actions.js')));
+export const act = use => attempt(async () => {
+  const actions = await import('./actions.js');
+  // A second click may have come while they loaded.
+  if (!document.querySelector('dialog')) await use(actions);
+});
 
 /** A name whose folders are links. @param {string} name */
 export function title(name) {

@@ -35,6 +35,12 @@ export async function outdated(drafts, max, signal) {
   return [...first, ...await outdated(drafts.slice(half), max - first.length, signal)];
 }
 
+/** The server names an operation by its index, and the user by its key. @param {any} error @param {Draft[]} drafts */
+function explained(error, drafts) {
+  if (hasStatus(error, 413) && !error.body) return new Error('a proxy in front of the node refuses so large a body');
+  return new Error(String(error.message).replace(/(?:if|then)\[(\d+)\]/, (_, i) => `key “${drafts[i].key}”`));
+}
+
 /**
  * Repeats the same request until its outcome is known. The idempotency key makes it apply at most once.
  * @param {Draft[]} drafts @param {string} note @param {() => void} repeating
@@ -51,7 +57,7 @@ export async function publish(drafts, note, repeating) {
     try {
       return await request('POST', 'txn', {body, headers});
     } catch (error) {
-      if (!hasStatus(error, 0, 502, 503, 504)) throw error;
+      if (!hasStatus(error, 0, 502, 503, 504)) throw explained(error, drafts);
     }
     repeating();
     await new Promise(resolve => setTimeout(resolve, RETRY_MS));

@@ -5,8 +5,8 @@ import {dialog} from '../dialog.js';
 import {h, keep, update} from '../dom.js';
 import {count, plural} from '../format.js';
 import {Source, panel} from '../panel.js';
-import {keyLink, onSession, session} from '../session.js';
-import {announce, failure, icon, success, visible, warning} from '../widgets.js';
+import {keyLink, mayWrite, onSession, session} from '../session.js';
+import {announce, failure, icon, spelled, success, visible, warning} from '../widgets.js';
 import {conflictView} from './conflict.js';
 import {diffView} from './diff.js';
 import {drafts} from './drafts.js';
@@ -31,7 +31,7 @@ async function confirmJson(all) {
   const broken = all.flatMap(({key, base, value}) => {
     const line = base && value !== null && !faultyLine(base) && faultyLine(value);
     return line ? [h('div.field', null, h('p', null, h('code', null, visible(key)), `, line ${line}:`),
-      h('pre.command', null, h('code', null, visible(value.split('\n')[line - 1].slice(0, EXCERPT_LENGTH_MAX)))))] : [];
+      h('pre.command', null, h('code', null, spelled(value.split('\n')[line - 1].slice(0, EXCERPT_LENGTH_MAX)))))] : [];
   });
   return !broken.length || dialog('This is no longer valid JSON', broken, {action: 'Publish anyway'});
 }
@@ -55,7 +55,7 @@ function catchingUp(sent, revision, signal) {
 }
 
 export class Review {
-  element = h('section.card.sheet.review', {'aria-label': 'Review', tabindex: -1});
+  element = h('section.card.sheet.review', {tabindex: -1});
   #note = keep(h('input', {
     placeholder: 'Note for the history: why this change?',
     'aria-label': 'Note for the history',
@@ -123,7 +123,8 @@ export class Review {
     const text = `Published ${plural(sent.length, 'key')} as revision ${count(revision)}`;
     const watchers = catchingUp(sent, revision, AbortSignal.any([shown.signal, this.#check.signal]));
     this.#receipt = {text, watchers, shown};
-    announce(success(text));
+    // The receipt takes the focus, unless it is not in view.
+    if (drafts.all.length || !this.element.isConnected) announce(success(text));
   }
 
   async #publish() {
@@ -154,6 +155,7 @@ export class Review {
     return h('div', {'data-id': keyLink(key)},
       h('div.file', null, h('a.key', {href: keyLink(key)}, visible(key)),
         value === null && h('span.tag.del', null, 'delete'), !revision && h('span.tag.ins', null, 'new'),
+        !mayWrite(key) && warning('You may not write this key'),
         h('button.plain.push', {'aria-label': label, title: label, click: () => drafts.discard(draft)}, icon('close'))),
       this.#views.get(draft)?.view);
   }
@@ -170,11 +172,11 @@ export class Review {
       {action: 'Discard', submit: () => drafts.discard(...all)});
     return [
       h('div.head', null, h('h2', null, `Review ${plural(all.length, 'key')}`),
-        h('span.muted', null, 'Published in one revision, if nobody has changed them meanwhile')),
+        h('span.muted', null, 'Not published yet. All drafts become one revision.')),
       h('div.drafts', null, all.slice(0, this.#limit).map(draft => this.#item(draft)), all.length > this.#limit
         && h('div.file', null, h('button.link', {click: showMore}, `Show more (${all.length - this.#limit} left)`))),
       h('p.notice', {role: 'alert'}, this.#outcome()),
-      h('p.notice', null, obstacle ? warning(obstacle) : !this.#publishing && error && failure(error)),
+      h('p.notice', null, !this.#outcome() && (obstacle ? warning(obstacle) : error && failure(error))),
       h('p.notice', null, drafts.volatile && warning('The drafts exceed the browser’s storage: a reload loses them.')),
       h('div.row.foot', null, this.#note, h('button', {click: discard, disabled: this.#publishing}, 'Discard'),
         h('button.primary', {'aria-disabled': this.#publishing || Boolean(obstacle), click: () => this.#publish()},
@@ -183,9 +185,12 @@ export class Review {
   }
 
   #draw() {
-    const all = drafts.all.sort((a, b) => Number(!this.#theirs(a)) - Number(!this.#theirs(b)));
+    /** Drafts that prevent publishing come first. @param {Draft} draft */
+    const rank = draft => this.#theirs(draft) || !mayWrite(draft.key) ? 0 : 1;
+    const all = drafts.all.sort((a, b) => rank(a) - rank(b));
     const receipt = this.#receipt;
     if (this.#note.value !== drafts.note) this.#note.value = drafts.note;
+    this.element.ariaLabel = receipt?.text ?? 'Review';
     this.element.hidden = !all.length && !receipt;
     update(this.element, all.length ? this.#review(all) : receipt && [
       h('div.head', null, h('h2', null, success(receipt.text)),

@@ -30,7 +30,7 @@ function changeDiff(change, revision, signal) {
       change.version === 1 ? absent(key) : readKey(key, revision - 1), readKey(key, revision)]);
     return [
       h('div.file', null, h('a.key', {href: keyLink(key)}, visible(key)),
-        h('button.link.push', {click: act(actions => actions.restoreKey(before))}, 'Undo…')),
+        h('button.link.push', {click: act(actions => actions.restoreKey(before, after))}, 'Undo…')),
       diffView(before.value, after.value),
     ];
   });
@@ -87,9 +87,13 @@ export class Revisions {
   /** @param {Revision} entry @param {HTMLElement[]} diffs */
   #details(entry, diffs) {
     const {revision, changes, more} = entry;
+    /** @param {string} when @param {number} target */
+    const restore = (when, target) => target >= Math.max(1, this.source.data?.oldest ?? 1)
+      && h('button', {click: act(actions => actions.restorePrefix(this.#prefix, target))},
+        icon('back'), `Restore to ${when} this…`);
     return h('div.details', null, h('div.framed', null, diffs), h('div.tools', null,
-      h('button', {click: act(actions => actions.restorePrefix(this.#prefix, revision))},
-        icon('back'), `Restore ${this.#prefix ? 'this prefix' : 'all keys'} to here…`),
+      h('span.muted', null, this.#prefix ? 'Whole prefix:' : 'All keys:'),
+      restore('before', revision - 1), restore('after', revision),
       diffs.length < changes.length && h('button', {click: () => this.#unfold(entry, diffs)}, 'Show more keys'),
       more ? h('span.muted', null, `${plural(more, 'more change')} not listed`) : null));
   }
@@ -119,7 +123,7 @@ export class Revisions {
       this.#before && h('p.notice', null, `Before revision ${count(this.#before)}. `,
         h('button.link', {click: () => this.turnTo()}, 'Show the newest')),
       revisions.length ? h('ol.revisions', null, revisions.map(entry => this.#item(entry)))
-        : empty(next ? `No changes since revision ${count(next)}.` : 'No changes yet. Every write will appear here.',
+        : empty(`No changes ${since(next ? {oldest: next} : page)}.`,
           curl(`key/${encode(this.#prefix)}motd`, '-X PUT -d hello')),
       h('div.row.foot', null, h('span.muted.small', null, `The history has all changes ${since(page)}.`),
         next && h('button.push', {click: () => this.turnTo(next)}, 'Older')),

@@ -5,7 +5,7 @@ import {fieldOf, isUtf8, segment, sizeOf} from '../bytes.js';
 /**
  * @typedef {{key: string, revision: number, size?: number, tier?: import('../widgets.js').Tier, heat?: number,
  *   flags?: string, lease?: string, lock?: unknown, expires_ms?: number}} Row
- * @typedef {Row & {value: string | null}} Entry a key that does not exist has revision 0 and no value
+ * @typedef {Row & {value: string | null, hasFolder?: boolean}} Entry an absent key has revision 0 and no value
  * @typedef {{revision: number, time?: string, user?: string, from?: string, by?: string, note?: string,
  *   deleted?: boolean}} Version
  * @typedef {{next?: number, oldest?: number, oldest_time?: string}} Reach
@@ -14,9 +14,12 @@ import {fieldOf, isUtf8, segment, sizeOf} from '../bytes.js';
 
 const TEXT_BYTES_MAX = 1 << 20;
 const LINE_LENGTH_MAX = 100000;
+/** A page of the history is empty if its stretch has only changes of other keys. */
+const EMPTY_PAGES_MAX = 3;
 
-/** Browsers resolve these two keys in a path, however they are encoded. @param {string} key */
-const isDots = key => key === '.' || key === '..';
+/** Browsers and proxies rewrite these keys in a path, however they are encoded. They travel in the query. */
+const UNFIT_FOR_PATH = /(^|\/)\.{0,2}(\/|$)|[\\%;\p{Cc}\p{Cs}]/u;
+
 /** @param {any} row @returns {Row} */
 export const rowOf = row => ({...row, key: fieldOf(row)});
 /** @param {string} key */
@@ -56,14 +59,21 @@ export async function listAll(range, max, signal) {
   return rows.map(rowOf);
 }
 
+/** @param {string} route @param {string} key @param {import('../api.js').Query} query @param {AbortSignal} [signal] */
+async function readByPath(route, key, query, signal) {
+  const answer = await read(`${route}/${segment(key)}`, query, signal);
+  if (fieldOf(answer) !== key) throw new Error('the response is for another key: a proxy has changed the path');
+  return answer;
+}
+
 /** @param {string} key @returns {Entry} */
 export const absent = key => ({key, revision: 0, value: null});
 
 /** Reads a key as it is, or as it was. @param {string} key @param {number} [revision] @returns {Promise<Entry>} */
 export async function readKey(key, revision) {
   try {
-    const row = await (isDots(key) ? listOne(key, {revision, values: 'true'})
-      : read(`key/${segment(key)}`, {revision, meta: true, peek: true}));
+    const row = await (UNFIT_FOR_PATH.test(key) ? listOne(key, {revision, values: 'true'})
+      : readByPath('key', key, {revision, meta: true, peek: true}));
     return row ? {...row, key, value: fieldOf(row, 'value')} : absent(key);
   } catch (error) {
     if (hasStatus(error, 404)) return absent(key);
@@ -75,21 +85,27 @@ export async function readKey(key, revision) {
  * @param {{prefix: string, limit: number, before?: number}} query @param {AbortSignal} [signal]
  * @returns {Promise<Reach & {revisions: (Version & {changes: {type: string, version?: number}[], more?: number})[]}>}
  */
-export const readRevisions = (query, signal) => read('history', {...query, values: 'false'}, signal);
+export async function readRevisions(query, signal) {
+  let page = await read('history', {...query, values: 'false'}, signal);
+  for (let left = EMPTY_PAGES_MAX; left && page.next && !page.revisions.length; left--) {
+    page = await read('history', {...query, values: 'false', before: page.next}, signal);
+  }
+  return page;
+}
 
 /**
  * @param {string} key @param {number} limit @param {AbortSignal} [signal]
  * @returns {Promise<Reach & {versions: Version[]}>}
  */
 export async function readVersions(key, limit, signal) {
-  if (isDots(key)) {
+  if (UNFIT_FOR_PATH.test(key)) {
     const {revisions, ...reach} = await readRevisions({prefix: key, limit}, signal);
     const versions = revisions.flatMap(version => version.changes.filter(change => fieldOf(change) === key)
       .map(change => ({...version, deleted: change.type === 'delete'})));
     return {...reach, versions};
   }
   try {
-    return await read(`history/${segment(key)}`, {limit, values: 'false'}, signal);
+    return await readByPath('history', key, {limit, values: 'false'}, signal);
   } catch (error) {
     if (hasStatus(error, 404)) return {...error.body, versions: []};
     throw error;

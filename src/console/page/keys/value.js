@@ -2,7 +2,8 @@
 import {hex, isUtf8, toBytes} from '../bytes.js';
 import {h} from '../dom.js';
 import {panel} from '../panel.js';
-import {icon, success, visible, warning} from '../widgets.js';
+import {link, mayWrite} from '../session.js';
+import {icon, spelled, success, visible, warning} from '../widgets.js';
 import {download, upload} from './actions.js';
 import {draftOf, drafts} from './drafts.js';
 import {Editor, formatOf} from './editor.js';
@@ -28,7 +29,7 @@ function hexDump(data) {
 function preview(value) {
   const start = value.slice(0, PREVIEW_BYTES);
   return h('pre.preview', {tabindex: 0},
-    isUtf8(value) ? start.split('\n').map(line => [visible(line), '\n']) : hexDump(toBytes(start)),
+    isUtf8(value) ? start.split('\n').map(line => [spelled(line), '\n']) : hexDump(toBytes(start)),
     value.length > start.length && '\n…');
 }
 
@@ -80,9 +81,12 @@ export class ValueCard {
   /** @param {Entry} entry */
   #withoutValue(entry) {
     const create = () => drafts.set(draftOf(entry, ''));
+    const folder = `${entry.key}/`;
     return h('div.blank', null, drafts.get(entry.key)
       ? [h('p', null, 'Publishing will delete this key.'), h('button', {click: () => drafts.discard(entry)}, 'Keep it')]
-      : [h('p', null, 'This key does not exist.'), h('button', {click: create}, icon('plus'), 'Create it')]);
+      : [h('p', null, 'This key does not exist.'),
+        entry.hasFolder && h('a', {href: link('keys', folder)}, 'Open the folder ', visible(folder)),
+        mayWrite(entry.key) && h('button', {click: create}, icon('plus'), 'Create it')]);
   }
 
   /** @param {number} fault */
@@ -108,12 +112,13 @@ export class ValueCard {
     if (obstacle) {
       return [head(`A preview, because the value ${obstacle}`,
         h('button', {click: () => download(key, value)}, icon('down'), 'Download'),
-        h('button', {click: () => upload(entry)}, icon('up'), 'Upload…')), preview(value)];
+        mayWrite(key) && h('button', {click: () => upload(entry)}, icon('up'), 'Upload…')), preview(value)];
     }
     const isBlankNewKey = base === null && value === '';
     if (isBlankNewKey && !this.#editor.element.isConnected) queueMicrotask(() => this.#editor.focus());
     this.#editor.show({value, base: base ?? value, format, editable});
-    return [head(traits, editable ? format === 'JSON' && this.#jsonTools(fault)
-      : h('button', {click: () => this.#edit()}, icon('edit'), 'Edit')), this.#editor.element];
+    const edit = mayWrite(key) ? h('button', {click: () => this.#edit()}, icon('edit'), 'Edit')
+      : h('span.row.muted', null, icon('lock'), 'Editing needs the right write');
+    return [head(traits, editable ? format === 'JSON' && this.#jsonTools(fault) : edit), this.#editor.element];
   }
 }
