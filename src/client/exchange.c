@@ -299,6 +299,7 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
     }
     good &= curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_NOPROXY, "*") == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_USERAGENT, "tierkv/" TIERKV_VERSION) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK;
     good &= time_limit(curl, request);
