@@ -58,7 +58,7 @@ static void members_compare(const struct replica_status *before, const struct re
 {
     static const char *const roles[] = {[REPLICA_MEMBER_VOTER] = "a voter",
                                         [REPLICA_MEMBER_OBSERVER] = "an observer",
-                                        [REPLICA_MEMBER_SPARE] = "a spare"};
+                                        [REPLICA_MEMBER_SPARE] = "a node that is catching up"};
 
     for (size_t i = 0; i < before->n_members; i++) {
         const struct replica_member *was = &before->members[i];

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define N_NODES 3
 
@@ -97,6 +98,27 @@ static int close_cluster(void **state)
     http_free(&answer);
     cluster_stop(cluster);
     return 0;
+}
+
+static void a_silent_member_leaves_room_for_questions_to_others(void **state)
+{
+    const size_t leader = leader_find(), silent = (leader + 1) % N_NODES;
+    int clients[300];
+
+    cluster_node_signal(cluster, silent, SIGSTOP);
+    const char *request =
+        text("GET /status?node=n%zu HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer %s\r\n\r\n",
+             silent, token);
+    for (size_t i = 0; i < sizeof(clients) / sizeof(*clients); i++) {
+        clients[i] = wire_connect(cluster_address(cluster, leader));
+        assert_true(wire_write(clients[i], request, strlen(request)));
+    }
+    call(leader, "GET", text("/status?node=n%zu", (leader + 2) % N_NODES), NULL);
+    cluster_node_signal(cluster, silent, SIGCONT);
+    for (size_t i = 0; i < sizeof(clients) / sizeof(*clients); i++) {
+        close(clients[i]);
+    }
+    assert_false(says("\"busy\""));
 }
 
 static void every_member_answers_through_every_other(void **state)
@@ -255,6 +277,7 @@ static void a_follower_removes_the_leader_and_then_itself(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_silent_member_leaves_room_for_questions_to_others),
         cmocka_unit_test(every_member_answers_through_every_other),
         cmocka_unit_test(the_asked_member_checks_the_range),
         cmocka_unit_test(events_can_come_without_values),

@@ -12,7 +12,7 @@
 /* How long a change waits for a leader that was replaced, or for its successor. In election timeouts. */
 #define PATIENCE_TIMEOUTS 8
 /* Beyond these: REPLICA_BUSY. */
-#define LETTERS_MAX 256
+#define LETTERS_MAX 64 /* To one member, so that a silent one leaves room for the others */
 #define ERRANDS_MAX 64
 
 struct letter {
@@ -68,12 +68,21 @@ static bool reads_mail(const struct command_member *member)
            cluster_version_of_release(member->version) >= cluster_version_of_release("0.3");
 }
 
+static bool has_room(const struct mail *mail, raft_id to)
+{
+    size_t n = 0;
+    for (const struct letter *letter = mail->letters; letter != NULL; letter = letter->next) {
+        n += letter->to == to;
+    }
+    return n < LETTERS_MAX;
+}
+
 /* 0, or a REPLICA_ code: nothing was sent. */
 static int letter_send(struct replica *replica, struct replica_operation *operation, raft_id to,
                        uint64_t wait_ms)
 {
     struct mail *mail = &replica->mail;
-    struct letter *letter = mail->n_letters < LETTERS_MAX ? malloc(sizeof(*letter)) : NULL;
+    struct letter *letter = has_room(mail, to) ? malloc(sizeof(*letter)) : NULL;
     forward_batch_begin(&mail->batch, FORWARD_LETTER, replica->run);
     if (letter == NULL || !mail_encode(&mail->batch, ++mail->number, operation) ||
         !forward_batch_send(&mail->batch, &replica->driver, to)) {
@@ -88,16 +97,14 @@ static int letter_send(struct replica *replica, struct replica_operation *operat
                               .to = to,
                               .term = replica->driver.raft.current_term};
     mail->letters = letter;
-    mail->n_letters++;
     return 0;
 }
 
-static struct replica_operation *letter_remove(struct mail *mail, struct letter **link)
+static struct replica_operation *letter_remove(struct letter **link)
 {
     struct letter *letter = *link;
     struct replica_operation *operation = letter->operation;
     *link = letter->next;
-    mail->n_letters--;
     free(letter);
     return operation;
 }
@@ -150,7 +157,7 @@ void mail_change_return(struct replica *replica, struct replica_operation *opera
 
 static void letter_return(struct replica *replica, struct letter **link, int status)
 {
-    struct replica_operation *operation = letter_remove(&replica->mail, link);
+    struct replica_operation *operation = letter_remove(link);
     queue_return(replica, operation, status_overall(operation, status));
 }
 
@@ -196,7 +203,7 @@ void mail_turn(struct replica *replica)
             letter->deadline_ms = now + patience_ms(replica);
         }
         if (letter->is_declined && is_replaced && leader != 0) {
-            change_take(replica, letter_remove(&replica->mail, link));
+            change_take(replica, letter_remove(link));
             link = &replica->mail.letters; /* That may have changed the list */
         } else if (now >= letter->deadline_ms) {
             letter_give_up(replica, link);

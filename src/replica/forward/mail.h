@@ -14,8 +14,7 @@ struct replica_operation;
 
 /* Only mail.c writes it. */
 struct mail {
-    struct letter *letters; /* Sent by this node */
-    size_t n_letters;
+    struct letter *letters;  /* Sent by this node */
     uint64_t number;         /* Of the last letter */
     struct inbox *questions; /* See replica_questions() */
     size_t n_errands;        /* Letters of others that this node works on */

@@ -41,7 +41,7 @@ static void a_refusal_names_its_guard_behind_the_origin(void **state)
 {
     const uint64_t revision = change(put("a", "v"));
     const struct kv_change put_b = {.key = BYTES("b")};
-    struct kv_write write = {{BYTES("0123456789abcdef"), BYTES("me")},
+    struct kv_write write = {{.request_id = BYTES("0123456789abcdef"), .author = BYTES("me")},
                              {{BYTES("a"), KV_COMPARE_MOD, KV_EQUAL, revision},
                               {BYTES("a"), KV_COMPARE_VERSION, KV_GREATER, 1}},
                              2};
