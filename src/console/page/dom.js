@@ -10,6 +10,8 @@ const SVG_TAGS = new Set(['svg', 'g', 'path', 'rect', 'line', 'circle', 'text', 
 const listeners = new WeakMap();
 /** @type {WeakSet<Node>} */
 const kept = new WeakSet();
+/** The kept element for which a stand-in holds the place. @type {WeakMap<Node, Node>} */
+const originals = new WeakMap();
 
 /** @this {EventTarget} @param {Event} event */
 function dispatch(event) {
@@ -27,6 +29,18 @@ function nodesOf(child) {
   if (Array.isArray(child)) return child.flatMap(nodesOf);
   if (child === null || child === undefined || child === false || child === '') return [];
   return [child instanceof Node ? child : new Text(String(child))];
+}
+
+/**
+ * A kept element would lose its focus if it moved into a model for `update`. So the model gets a stand-in, and the
+ * element moves only if the model itself ends up in the page.
+ * @param {Node} node
+ */
+function standInFor(node) {
+  const standIn = new Comment();
+  originals.set(standIn, node);
+  queueMicrotask(() => standIn.isConnected && standIn.replaceWith(node));
+  return standIn;
 }
 
 /**
@@ -51,7 +65,7 @@ export function h(name, attributes, ...children) {
     else if (key.startsWith('--')) element.style.setProperty(key, String(value));
     else element.setAttribute(key, String(value));
   }
-  for (const node of nodesOf(children)) element.append(node);
+  for (const node of nodesOf(children)) element.append(kept.has(node) && node.isConnected ? standInFor(node) : node);
   return /** @type {any} */ (element);
 }
 
@@ -67,7 +81,7 @@ export function keep(element) {
 /** Nodes of one kind can be patched into each other. @param {Node} node */
 function kindOf(node) {
   if (kept.has(node)) return node;
-  return node instanceof Element ? `${node.nodeName} ${node.getAttribute('data-id')}` : '';
+  return node instanceof Element ? `${node.nodeName} ${node.getAttribute('data-id')}` : node.nodeName;
 }
 
 /** @param {Node} node @param {Node} model */
@@ -87,7 +101,7 @@ function patch(node, model) {
     else element.setAttribute(name, value);
   }
   listen(element, listeners.get(wanted) ?? {});
-  update(element, [...wanted.childNodes]);
+  update(element, Array.from(wanted.childNodes, child => originals.get(child) ?? child));
 }
 
 /**

@@ -7,7 +7,7 @@ import {Source, empty, panel} from '../panel.js';
 import {link} from '../session.js';
 import {MEDIUM, TIERS, card, copy, icon, mark, menu, split} from '../widgets.js';
 import {drafts} from './drafts.js';
-import {act, curl, title} from './parts.js';
+import {act, curl, firstWrite, title} from './parts.js';
 import {Revisions} from './revisions.js';
 import {watchersCard} from './watchers.js';
 
@@ -47,7 +47,7 @@ function usageCard(prefix, signal) {
   const right = 'read on the whole prefix';
   return card('usage', 'Where the keys lie', h('span.muted', null, 'on this node'), panel(source, right, usage => {
     const total = keysIn(usage);
-    if (!total) return empty('No keys here. Choose New, or run:', curl(`key/${encode(prefix)}motd`, '-X PUT -d hello'));
+    if (!total) return empty('No keys here. Choose New, or run:', firstWrite(prefix));
     return [
       split(TIERS.map(tier => usage[tier].keys)),
       TIERS.map(tier => h('div.row', null, mark(tier), MEDIUM[tier],

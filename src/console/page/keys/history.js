@@ -81,7 +81,8 @@ export class KeyHistory {
     const details = this.#unfolded?.revision === version.revision && this.#unfolded.element;
     const face = [
       h('span.row', null, byline(version), version.deleted && h('span.tag.del', null, 'deleted'),
-        isCurrent ? h('span.push.tag', null, 'current') : h('span.push.muted.small', null, count(version.revision))),
+        isCurrent ? h('span.push.tag', null, 'current')
+          : h('span.push.muted.small', {title: 'Revision'}, `#${count(version.revision)}`)),
       h('span', null, visible(fieldOf(version, 'note'))),
     ];
     return h('li', {'data-id': version.revision}, isCurrent ? h('div.entry', null, face)

@@ -24,11 +24,14 @@ export function title(name) {
 }
 
 /** A command that names the token by its variable. @param {string} path encoded, and with its query */
-export function curl(path, options = '') {
+export function curl(path) {
   return ['curl -H "tierkv-forward: true"',
     sessionStorage.getItem('token') && '-H "Authorization: Bearer $TIERKV_TOKEN"',
-    /\/\.\.?([/?]|$)/.test(path) && '--path-as-is', options, shellQuote(url('') + path)].filter(Boolean).join(' ');
+    /\/\.\.?([/?]|$)/.test(path) && '--path-as-is', shellQuote(url('') + path)].filter(Boolean).join(' ');
 }
+
+/** A command that makes a first key. @param {string} prefix */
+export const firstWrite = prefix => `tierkv put ${shellQuote(`${prefix}motd`)} hello`;
 
 /** Who made a change, and when. `by` is only the client's claim. @param {import('./store.js').Version} version */
 export function byline(version) {

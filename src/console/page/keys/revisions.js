@@ -1,11 +1,11 @@
 // The revisions under a prefix, newest first. Each one unfolds to its diff.
-import {encode, fieldOf} from '../bytes.js';
+import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
 import {keyLink} from '../session.js';
 import {icon, visible} from '../widgets.js';
-import {act, byline, curl, since} from './parts.js';
+import {act, byline, firstWrite, since} from './parts.js';
 import {absent, readKey, readRevisions} from './store.js';
 
 /** @typedef {Awaited<ReturnType<readRevisions>>} Page */
@@ -112,7 +112,7 @@ export class Revisions {
           changes.slice(0, NAMES_MAX).map(change =>
             h('span.row', null, verb(change), h('span.key', null, visible(fieldOf(change))))),
           others > 0 && h('span.muted.small', null, `and ${plural(others, 'more key')}`)),
-        h('span.push.muted.small', {title: 'Revision'}, count(revision))),
+        h('span.push.muted.small', {title: 'Revision'}, `#${count(revision)}`)),
       diffs && this.#details(entry, diffs));
   }
 
@@ -123,8 +123,7 @@ export class Revisions {
       this.#before && h('p.notice', null, `Before revision ${count(this.#before)}. `,
         h('button.link', {click: () => this.turnTo()}, 'Show the newest')),
       revisions.length ? h('ol.revisions', null, revisions.map(entry => this.#item(entry)))
-        : empty(`No changes ${since(next ? {oldest: next} : page)}.`,
-          curl(`key/${encode(this.#prefix)}motd`, '-X PUT -d hello')),
+        : empty(`No changes ${since(next ? {oldest: next} : page)}.`, firstWrite(this.#prefix)),
       h('div.row.foot', null, h('span.muted.small', null, `The history has all changes ${since(page)}.`),
         next && h('button.push', {click: () => this.turnTo(next)}, 'Older')),
     ];

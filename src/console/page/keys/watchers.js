@@ -60,7 +60,8 @@ function showAll(watchers) {
 function summary(audience, versions) {
   /** @param {Watcher} watcher */
   const missed = watcher => versions.filter(({revision}) => revision > watcher.revision).length;
-  const watchers = [...audience.watchers].sort((a, b) => missed(b) - missed(a));
+  const watchers = [...audience.watchers]
+    .sort((a, b) => missed(b) - missed(a) || fieldOf(a, 'client').localeCompare(fieldOf(b, 'client')));
   return [
     h('p', null, versions.length ? progress(audience, versions[0].revision) : plural(audience.total, 'watcher')),
     versions.length > 0 && h('div.cells', {'aria-hidden': true},
