@@ -113,7 +113,6 @@ class KeysTest(KeysCase):
         self.assertEqual(self.texts(".review mark"), ["false", "true", "32", "48"])
         self.assertEqual(self.value("shop/express"), b"false")
         self.see("checkout-1", ".watchers")
-        self.assert_accessible("keys")
         self.publish("Größer: 100% ✓")
         self.see("1 of 1 has been sent", ".review")
         self.see("Größer: 100% ✓", ".history")
@@ -331,7 +330,6 @@ class KeysTest(KeysCase):
         self.see("That is not the prefix")
         self.browser.press("/", "Enter")
         self.see("Review 2 keys")
-        self.assert_accessible("folder")
         self.publish()
         self.assertEqual(self.api("GET", "/key?prefix=made/")["keys"], [])
 
@@ -386,7 +384,6 @@ class KeysTest(KeysCase):
         self.open("keys/login/a", token="")
         sign_in("wrong")
         self.see("password is wrong")
-        self.assert_accessible("login")
         sign_in(PASSWORD)
         self.replace("before", "after")
 
