@@ -35,7 +35,7 @@ export async function ask(path, member, signal) {
   try {
     return reports(member) ? await get(path, {node: member.id}, signal) : undefined;
   } catch (error) {
-    if (!hasStatus(error, 404, 503)) throw error;
+    if (!hasStatus(error, 404, 501, 503)) throw error;
   }
 }
 
