@@ -98,6 +98,10 @@ class ConsoleCase(unittest.TestCase):
 
     def click(self, name: str, within: str = "body") -> None:
         """Waits for an enabled, uncovered control whose label or text begins with `name`, and clicks it."""
+        wait(lambda: self.try_click(name, within), lambda: self.describe(f"a click on {name}"))
+
+    def try_click(self, name: str, within: str) -> bool:
+        """A panel that loads may move the control away. That click is swallowed."""
         self.browser.click_at(*self.until(f"""(() => {{
             for (const control of document.querySelectorAll({json.dumps(f'{within} :is({CONTROLS})')})) {{
                 const name = (control.ariaLabel ?? control.innerText).trim();
@@ -105,8 +109,16 @@ class ConsoleCase(unittest.TestCase):
                 control.scrollIntoView({{block: 'center'}});
                 const box = control.getBoundingClientRect();
                 const point = [box.x + box.width / 2, box.y + box.height / 2];
-                if (control.contains(document.elementFromPoint(...point))) return point;
+                if (!control.contains(document.elementFromPoint(...point))) continue;
+                window.unclicked = control;
+                addEventListener('click', window.guardClick ??= event => {{
+                    if (unclicked.contains(event.target)) return delete window.unclicked;
+                    event.preventDefault();
+                    event.stopPropagation();
+                }}, {{capture: true, once: true}});
+                return point;
             }} }})()"""))
+        return not self.browser.evaluate("'unclicked' in window")
 
     def fill(self, label: str, text: str, within: str = "body") -> None:
         self.click(label, within)

@@ -112,7 +112,7 @@ class OperationsTest(ConsoleCase):
         self.choose("dialog select", other.name)
         self.confirm("Transfer")
         self.see("Leader", card(other.name))
-        self.see(f"{other.name} became an observer", card("Events"))
+        self.see(f"{other.name} leads in term", card("Events"))
 
     def test_locks_and_leases_can_be_ended(self) -> None:
         lease = self.api("POST", "/lease", {"ttl": "1h"})["lease"]
@@ -203,9 +203,10 @@ class OperationsTest(ConsoleCase):
         self.see("data/", card("Most read"))
         self.browser.evaluate("document.querySelector('[type=range]').focus()")
         steps_ms = []
-        for _ in range(4):
+        # The median of many steps leaves out those that coincide with a refresh.
+        for key in ["ArrowRight"] * 8 + ["ArrowLeft", "ArrowRight"] * 4 + ["ArrowLeft"] * 4:
             before_ms = self.processor_ms()
-            self.browser.press("ArrowRight")
+            self.browser.press(key)
             self.browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done)))")
             steps_ms.append(self.processor_ms() - before_ms)
         self.see("Memory 1 MiB 4 MiB", ".comparison")
