@@ -5,6 +5,7 @@ import json
 import random
 import statistics
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -43,16 +44,18 @@ class OperationsTest(ConsoleCase):
     def read_until_predicted(self) -> None:
         leader, chance = self.cluster.leader(), random.Random(2)
 
-        def read_some() -> bool:
-            points = leader.api("GET", "/tiers/curve")["points"]
-            if min(point["reads_in_view"] for point in points) > 3000:
-                return True
+        def read(numbers: list[int]) -> None:
             with closing(http.client.HTTPConnection(leader.address)) as connection:
-                for _ in range(500):
-                    connection.request("GET", f"/key/data/{int(KEYS_READ * chance.random() ** 3):04}",
+                for number in numbers:
+                    connection.request("GET", f"/key/data/{number:04}?level=stale",
                                        headers={"authorization": f"Bearer {ROOT_TOKEN}"})
                     connection.getresponse().read()
-            return False
+
+        def read_some() -> bool:
+            batches = [[int(KEYS_READ * chance.random() ** 3) for _ in range(50)] for _ in range(16)]
+            with ThreadPoolExecutor(len(batches)) as readers:
+                list(readers.map(read, batches))
+            return all(point["reads_in_view"] > 3000 for point in leader.api("GET", "/tiers/curve")["points"])
         wait(read_some)
 
     def settle(self) -> None:
@@ -85,7 +88,8 @@ class OperationsTest(ConsoleCase):
         self.see("Stale", card(follower.name))
         self.assert_accessible("cluster")
         leader.kill()
-        self.see("Writes have stopped: 2 of 3 voters are down", "h1")
+        self.see("This node cannot reach 2 of 3 voters", "h1")
+        self.see("Unless the others have a leader, all writes have stopped", ".finding")
         self.see("knows no leader", ".banner")
         self.keep("cluster-stopped")
         self.entry.kill()
@@ -113,6 +117,15 @@ class OperationsTest(ConsoleCase):
         self.confirm("Transfer")
         self.see("Leader", card(other.name))
         self.see(f"{other.name} leads in term", card("Events"))
+        [own] = [each for each in self.api("GET", "/members")["members"] if each["id"] == self.entry.name]
+        self.click(f"Actions for {self.entry.name}")
+        self.click("Remove", card(self.entry.name))
+        self.see("This node serves this page", "dialog")
+        self.confirm("Remove")
+        self.see("This node was removed", "h1")
+        self.see(other.address, ".age")
+        other.api("POST", "/join", {key: own[key] for key in ("id", "httpAddr", "raftAddr", "version")})
+        self.see(HEALTHY, "h1")
 
     def test_locks_and_leases_can_be_ended(self) -> None:
         lease = self.api("POST", "/lease", {"ttl": "1h"})["lease"]
@@ -178,6 +191,18 @@ class OperationsTest(ConsoleCase):
         self.confirm("Delete")
         self.assertEqual(self.entry.request("GET", "/roles/odd")[0], 404)
 
+    def drag_step_ms(self) -> float:
+        """Moves the focused slider there and back, a step a frame. Returns the processor time of a step."""
+        steps = [2] * 4 + [-2] * 4
+        before_ms = self.processor_ms()
+        self.browser.evaluate(f"""(async slider => {{
+            for (const step of {steps}) {{
+                slider.stepUp(step);
+                slider.dispatchEvent(new Event('input'));
+                await new Promise(done => requestAnimationFrame(() => setTimeout(done)));
+            }} }})(document.activeElement)""")
+        return (self.processor_ms() - before_ms) / len(steps)
+
     def test_the_overview_shows_the_figures_of_the_leader(self) -> None:
         leader = self.cluster.leader()
         self.read_until_predicted()
@@ -202,13 +227,8 @@ class OperationsTest(ConsoleCase):
         self.see("--hot-bytes 2MiB")
         self.see("data/", card("Most read"))
         self.browser.evaluate("document.querySelector('[type=range]').focus()")
-        steps_ms = []
-        # The median of many steps leaves out those that coincide with a refresh.
-        for key in ["ArrowRight"] * 8 + ["ArrowLeft", "ArrowRight"] * 4 + ["ArrowLeft"] * 4:
-            before_ms = self.processor_ms()
-            self.browser.press(key)
-            self.browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done)))")
-            steps_ms.append(self.processor_ms() - before_ms)
+        step_ms = statistics.median(self.drag_step_ms() for _ in range(3))
+        self.browser.press(*["ArrowRight"] * 4)
         self.see("Memory 1 MiB 4 MiB", ".comparison")
         wait(predicted, lambda: self.describe("the predicted figures"))
         wait(measured, lambda: self.describe("the measured figures"))
@@ -219,7 +239,7 @@ class OperationsTest(ConsoleCase):
         self.confirm("Close")
         self.choose("select", self.entry.name)
         self.see("Too few reads")
-        self.assert_within("slider step, ms", statistics.median(steps_ms), 16)
+        self.assert_within("slider step, ms", step_ms, 16)
 
     def test_the_chart_of_the_last_hour_has_the_steps_of_the_series(self) -> None:
         self.open("cluster")

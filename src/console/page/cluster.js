@@ -2,7 +2,7 @@
 import {get} from './api.js';
 import {h, update} from './dom.js';
 import {clock, micros, moment, short} from './format.js';
-import {ask, finding, loadNodes} from './ops/health.js';
+import {ask, finding, loadNodes, Removed} from './ops/health.js';
 import {exactClock, hourCard, hourSource} from './ops/hour.js';
 import {lead} from './ops/lead.js';
 import {lockCards} from './ops/locks.js';
@@ -69,6 +69,10 @@ function lastHour(signal) {
   ];
 }
 
+/** An old verdict would reassure without reason. @param {Error} error */
+const noFinding = error =>
+  h('h1', null, error instanceof Removed ? 'This node was removed' : 'The state of the cluster is unknown');
+
 /** @param {AbortSignal} signal */
 export default function cluster(signal) {
   /** @type {Source<import('./ops/health.js').Node[]>} */
@@ -84,10 +88,8 @@ export default function cluster(signal) {
       h('button', {click: () => showJoin(data)}, icon('plus'), 'Add a node…'),
     ]);
   });
-  // An old verdict would reassure without reason.
-  const unknown = () => h('h1', null, 'The state of the cluster is unknown');
   return h('main.page.ops', null,
-    lead('Cluster', nodes, data => nodes.error ? unknown() : finding(data), tools),
+    lead('Cluster', nodes, data => nodes.error ? noFinding(nodes.error) : finding(data), tools),
     panel(nodes, 'monitor', data => nodeGroups(data, changed)),
     lastHour(signal),
     card('half.listing.events', 'Events', null, panel(events, 'monitor', eventTable)),

@@ -1,6 +1,6 @@
 // The Overview shows the tiers of one node, because each node places its data by itself.
 import {get} from './api.js';
-import {fieldOf} from './bytes.js';
+import {fieldOf, shellQuote} from './bytes.js';
 import {h} from './dom.js';
 import {sampled, short} from './format.js';
 import {Chart} from './ops/chart.js';
@@ -10,11 +10,17 @@ import {nodeChoice} from './ops/node_choice.js';
 import {finding, keysOf, ribbons, stack} from './ops/tiers.js';
 import {whatIf} from './ops/what_if.js';
 import {empty, panel, Source} from './panel.js';
-import {keyLink, link, route} from './session.js';
+import {keyLink, link, may, route, session} from './session.js';
 import {card, MEDIUM, segments, split, table, TIERS, visible} from './widgets.js';
 
 const TIERS_EVERY_MS = 2000;
 const TOP_EVERY_MS = 5000;
+
+/** A command that the user's rights allow, if there is one. */
+function firstWrite() {
+  const grant = session.identity?.grants?.find(each => 'prefix' in each && each.allow.includes('write'));
+  if (grant || may('admin')) return `tierkv put ${shellQuote(`${grant?.prefix ?? ''}greeting`)} hello`;
+}
 
 /** @param {AbortSignal} signal @param {() => Promise<string>} whose */
 function mostRead(signal, whose) {
@@ -59,7 +65,7 @@ export default function overview(signal) {
     h('section.card.hero', {'aria-label': 'Tiers'}, panel(tiers, 'monitor', data => [
       stack(data, span),
       keysOf(data) ? h('div.shares', null, ribbons(chart, data, span), chart.tableButton)
-        : empty('Write a key to see where it lies and which tier answers its reads.', 'tierkv put greeting hello'),
+        : empty('Write a key to see where it lies and which tier answers its reads.', firstWrite()),
     ])),
     prediction.element,
     top.element,

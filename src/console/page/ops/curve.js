@@ -1,5 +1,5 @@
 // The predicted hit rate of memory by its size, with a line for each eviction policy.
-import {h} from '../dom.js';
+import {h, keep} from '../dom.js';
 import {bytes, percent} from '../format.js';
 import {table} from '../widgets.js';
 import {BOTTOM, gridLine, LEFT, polyline, roundStep, TOP} from './chart.js';
@@ -31,8 +31,12 @@ export function bestPolicy(points, size, inUse) {
   return policiesOf(points).reduce((best, policy) => merit(policy) > merit(best) ? policy : best);
 }
 
-/** @param {Point[]} points @param {Choice} now @param {Choice} asked @returns {import('./chart.js').Draw} */
-export const drawCurve = (points, now, asked) => (width, height) => {
+/**
+ * Makes axes and lines once, and returns a function that adds the slider's choice.
+ * @param {Point[]} points @param {Choice} now @param {number} width @param {number} height
+ * @returns {(asked: Choice) => import('../dom.js').Child}
+ */
+function plot(points, now, width, height) {
   const [right, floor] = [width - RIGHT, height - BOTTOM];
   const least = points[0].hot_bytes;
   const doublings = Math.log2(points[points.length - 1].hot_bytes / least);
@@ -51,21 +55,31 @@ export const drawCurve = (points, now, asked) => (width, height) => {
   const pin = (kind, choice, label, dx) => h(`g.${kind}`, {transform: `translate(${x(choice.size)})`},
     h('line.pin', {y1: TOP - 6, y2: floor}), h('text.flag.middle', {dx, y: TOP - 12}, label),
     h('circle', {cy: y(hitRate(points, choice)), r: 6}));
-  // The labels of two close pins move apart.
-  const apart = x(asked.size) - x(now.size);
-  const shift = (apart < 0 ? -1 : 1) * Math.max(0, FLAG_WIDTH - Math.abs(apart)) / 2;
   const sizes = Array.from({length: Math.round(doublings) + 1}, (_, i) => least * 2 ** i);
   const every = Math.ceil(LABEL_WIDTH / (x(2 * least) - LEFT));
-  return [
+  const ground = keep(h('g', null,
     Array.from({length: ticks + 1}, (_, i) => gridLine(y(1 - i * tick), right, percent(1 - i * tick, 0))),
     sizes.map((size, i) => i % every === 0 && h('text.tick.middle', {x: x(size), y: height - 4}, bytes(size))),
     policiesOf(points).map(policy => line('other', policy)),
-    line('ink', now.policy),
-    line('bold.hot', asked.policy),
-    pin('ink', now, 'Now', -shift),
-    pin('hot', asked, 'What if', shift),
-  ];
-};
+    line('ink', now.policy)));
+  return asked => {
+    // The labels of two close pins move apart.
+    const apart = x(asked.size) - x(now.size);
+    const shift = (apart < 0 ? -1 : 1) * Math.max(0, FLAG_WIDTH - Math.abs(apart)) / 2;
+    return [ground, line('bold.hot', asked.policy),
+      pin('ink', now, 'Now', -shift), pin('hot', asked, 'What if', shift)];
+  };
+}
+
+/** @param {Point[]} points @param {Choice} now @param {() => Choice} asked @returns {import('./chart.js').Draw} */
+export function drawCurve(points, now, asked) {
+  /** @type {{width: number, draw: ReturnType<typeof plot>} | undefined} */
+  let last;
+  return (width, height) => {
+    if (last?.width !== width) last = {width, draw: plot(points, now, width, height)};
+    return last.draw(asked());
+  };
+}
 
 /** @param {Point[]} points */
 export const curveTable = points => table(['Memory', ...policiesOf(points).map(policy => `>${policy}`)],

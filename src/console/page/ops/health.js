@@ -11,10 +11,16 @@ import {plural} from '../format.js';
  *   disks: Record<string, {free_bytes: number, size_bytes: number} | undefined>}} Status
  * @typedef {{status: Status, reads?: import('./tiers.js').Reads, takenMs: number}} Report
  * @typedef {{label: string, detail: string, silent?: boolean}} Trouble
- * @typedef {Member & {report?: Report, stale: boolean, trouble?: Trouble}} Node
+ * @typedef {Member & {report?: Report, stale: boolean, servesPage: boolean, trouble?: Trouble}} Node
  */
 
 const SILENCE_MS_MAX = 3000;
+
+/** The node that serves the page is no member, so it knows nothing of the cluster. */
+export class Removed extends Error {}
+
+/** A removed node may never hear of its removal, so the page remembers it. */
+export const noteRemoval = () => sessionStorage.setItem('removed', 'true');
 
 /** @param {number} voters */
 export const quorum = voters => Math.floor(voters / 2) + 1;
@@ -28,14 +34,14 @@ export const margin = voters => readyOf(voters).length - quorum(voters.length);
 const reports = ({version}) => !/^(0\.[12]\.|$)/.test(version);
 
 /**
- * Returns undefined if that member does not answer.
+ * Returns undefined if that member does not answer. `busy` says nothing about the member, so it is thrown.
  * @param {string} path @param {Member} member @param {AbortSignal} signal
  */
 export async function ask(path, member, signal) {
   try {
-    return reports(member) ? await get(path, {node: member.id}, signal) : undefined;
+    return await get(path, {node: member.id}, signal);
   } catch (error) {
-    if (!hasStatus(error, 404, 501, 503)) throw error;
+    if (!hasStatus(error, 404, 501, 503) || error.code === 'busy') throw error;
   }
 }
 
@@ -49,8 +55,8 @@ async function loadReport(member, signal) {
 function troubleOf(member, status) {
   const {lastContactMs, tooFarBehind} = member;
   const heard = (lastContactMs ?? Infinity) < SILENCE_MS_MAX;
-  if (!reports(member) && lastContactMs === undefined) return {label: 'Unknown', detail: 'is too old to report'};
-  if (!status && !heard) return {label: 'Down', detail: 'does not respond', silent: true};
+  if (!status && !reports(member) && lastContactMs === undefined) return {label: 'Unknown', detail: 'sends no report'};
+  if (!status && !heard) return {label: 'No response', detail: 'does not respond', silent: true};
   if (tooFarBehind) return {label: 'Catching up', detail: 'receives a full copy of the data'};
   if (status?.not_ready?.reason === 'catching_up') return {label: 'Catching up', detail: 'is catching up'};
   if (status?.not_ready) return {label: 'Not ready', detail: `is not ready: ${status.not_ready.message}`};
@@ -60,14 +66,21 @@ function troubleOf(member, status) {
 export async function loadNodes(before, signal) {
   /** @type {Member[]} */
   const known = (await get('members', {}, signal)).members.filter((/** @type {Member} */ {id}) => id);
+  const self = await get('status', {}, signal);
   const fresh = await Promise.all(known.map(member => loadReport(member, signal)));
   const leader = known.find((_, i) => fresh[i]?.status.role === 'leader');
   /** @type {Member[] | undefined} */
   const progress = leader && (await ask('members', leader, signal))?.members;
+  if (progress?.some(({id}) => id === self.id)) sessionStorage.removeItem('removed');
+  if (self.not_ready?.reason === 'removed' || sessionStorage.getItem('removed')) {
+    const others = known.filter(({id}) => id !== self.id).map(({httpAddr}) => httpAddr);
+    throw new Removed(`This node is no member. Open the console on one of these: ${others.join(', ')}.`);
+  }
   return known.map((own, i) => {
     const member = progress?.find(({id}) => id === own.id) ?? own;
     const report = fresh[i] ?? before.find(({id}) => id === own.id)?.report;
-    return {...member, report, stale: !fresh[i], trouble: troubleOf(member, fresh[i]?.status)};
+    return {...member, report, stale: !fresh[i], servesPage: own.id === self.id,
+      trouble: troubleOf(member, fresh[i]?.status)};
   }).sort((a, b) => a.id.localeCompare(b.id, 'en', {numeric: true}));
 }
 
@@ -75,14 +88,14 @@ export async function loadNodes(before, signal) {
 function verdict(nodes) {
   const voters = votersOf(nodes);
   const responding = voters.filter(node => !node.trouble?.silent);
-  const leader = responding.find(node => node.leader);
-  const stopped = 'Writes have stopped: ';
+  const leader = voters.find(node => node.leader);
+  // From here, a node that is cut off looks the same as a majority that is down.
   if (responding.length < quorum(voters.length)) {
-    return [stopped, 'care', `${voters.length - responding.length} of ${voters.length} voters are down`];
+    return ['This node ', 'care', `cannot reach ${voters.length - responding.length} of ${voters.length} voters`];
   }
-  if (!leader) return [stopped, 'care', 'there is no leader'];
-  if (leader.report?.status.raft.no_space) return [stopped, 'care', 'the leader\'s disk is full'];
-  if (!reports(leader)) return ['The cluster has a leader, but ', 'care', 'it is too old to report'];
+  if (!leader) return ['Writes wait: ', 'care', 'this node knows no leader'];
+  if (leader.stale) return ['This node knows a leader, but ', 'care', 'has no report from it'];
+  if (leader.report?.status.raft.no_space) return ['Writes have stopped: ', 'care', 'the leader\'s disk is full'];
   if (margin(voters) > 0) return ['Writes survive ', 'good', `the failure of ${plural(margin(voters), 'node')}`];
   const more = readyOf(voters).length < voters.length ? 'more ' : '';
   return ['Writes go on, but ', 'care', `one ${more}failure would stop them`];
@@ -94,5 +107,6 @@ export function finding(nodes) {
   const troubles = nodes.map(({id, trouble}) => trouble ? `${id} ${trouble.detail}. ` : '').join('');
   const calm = votersOf(nodes).length < 3 ? 'It takes three voters to survive a failure.'
     : `All ${nodes.length} nodes are ready.`;
-  return [h('h1', null, start, h(`em.${tone}`, null, rest)), h('p', null, troubles || calm)];
+  const outlook = !nodes.some(node => node.leader) && 'Unless the others have a leader, all writes have stopped. ';
+  return [h('h1', null, start, h(`em.${tone}`, null, rest)), h('p', null, outlook, troubles || calm)];
 }

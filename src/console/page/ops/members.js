@@ -5,7 +5,7 @@ import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {plural} from '../format.js';
 import {announce, command, labeled, success, warning} from '../widgets.js';
-import {margin, quorum, readyOf, votersOf} from './health.js';
+import {margin, noteRemoval, quorum, readyOf, votersOf} from './health.js';
 
 /** @typedef {import('./health.js').Node} Node */
 
@@ -28,13 +28,19 @@ function effect(voters) {
 export function changeMember(action, node, nodes) {
   const {method, path, outcome} = CHANGES[action];
   const others = votersOf(nodes).filter(voter => voter !== node);
+  const losesPage = action === 'Remove' && node.servesPage;
   return dialog(`${action} ${node.id}?`, [
-    h('p', null, `${node.id} ${outcome}.`),
+    h('p', null, `${node.id} ${outcome}.`, node.leader && ' Another voter becomes the leader.'),
+    losesPage && others.length > 0 && warning('This node serves this page. ',
+      `Afterwards, open the console on ${others.map(({httpAddr}) => httpAddr).join(' or ')}.`),
     effect(action === 'Promote' ? [...others, node] : others),
   ], {
     action,
     async submit() {
-      await request(method, `members/${segment(node.id)}${path}`);
+      await request(method, `members/${segment(node.id)}${path}`).catch(error => {
+        throw new Error(error.message.replace(/ \(force=true.*\)/, ''), {cause: error});
+      });
+      if (losesPage) noteRemoval();
       announce(success(`${action}d ${node.id}`));
     },
   });

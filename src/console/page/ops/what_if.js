@@ -120,10 +120,15 @@ export function whatIf(signal, whose) {
   const chart = new Chart('curve', 'Predicted hit rate by size of memory');
   const source = new Source(signal, async signal => predict(await whose(), doublings, signal), EVERY_MS);
 
-  /** The chart follows at once. The node is asked when the slider rests. @param {{target: HTMLInputElement}} event */
-  function slide({target}) {
-    doublings = target.valueAsNumber;
-    source.redraw();
+  /**
+   * The chart follows at once, and the comparison when the slider rests.
+   * @param {HTMLInputElement} slider @param {Curve} curve
+   */
+  function slide(slider, curve) {
+    doublings = slider.valueAsNumber;
+    slider.ariaValueText = bytes(choose(curve, doublings).size);
+    body.querySelector('.comparison:not([aria-busy])')?.setAttribute('aria-busy', 'true');
+    chart.paint();
     clearTimeout(timer);
     timer = setTimeout(() => source.refresh(), SLIDER_REST_MS);
   }
@@ -138,8 +143,8 @@ export function whatIf(signal, whose) {
     const asked = choose(data, doublings);
     const [min, max] = [0, points.length - 1].map(i => Math.round(4 * Math.log2(points[i].hot_bytes / now.size)) / 4);
     return h('div.prediction', null,
-      h('div', null, chart.show(drawCurve(points, now, asked), () => curveTable(points)),
-        h('input', {type: 'range', min, max, step: 0.25, value: doublings, input: slide,
+      h('div', null, chart.show(drawCurve(points, now, () => choose(data, doublings)), () => curveTable(points)),
+        h('input', {type: 'range', min, max, step: 0.25, value: doublings, input: ({target}) => slide(target, data),
           'aria-label': 'Size of memory', 'aria-valuetext': bytes(asked.size)}),
         legend(data, asked)),
       comparison(data, asked, async () => await editAssumptions(cost, await whose()) && source.refresh()));
