@@ -331,11 +331,16 @@ if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
   endforeach()
 endif()
 
-# The page of `tierbench --report`, in Chromium.
+# The console and the page of `tierbench --report`, in Chromium.
 if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
   add_test(NAME browser/report
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run $<TARGET_FILE:tierbench> $<TARGET_FILE:tierkvd>)
   set_tests_properties(browser/report PROPERTIES LABELS browser TIMEOUT ${time_max_s})
+  foreach(part keys ops)
+    add_test(NAME browser/console_${part}
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run --console ${part} $<TARGET_FILE:tierkvd>)
+    set_tests_properties(browser/console_${part} PROPERTIES LABELS browser TIMEOUT ${time_max_s})
+  endforeach()
 endif()
 
 if(TIERKV_FUZZ)
