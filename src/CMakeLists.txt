@@ -33,6 +33,7 @@ tierkv_module(watch tierkv_base tierkv_tiers PkgConfig::TIERKV_XXHASH)
 tierkv_module(dns tierkv_base resolv)
 tierkv_module(storage tierkv_backup tierkv_base tierkv_replica tierkv_state tierkv_command tierkv_tiers)
 tierkv_module(json tierkv_base PkgConfig::TIERKV_JANSSON)
+tierkv_module(formats tierkv_json PkgConfig::TIERKV_YAML)
 tierkv_module(kv tierkv_replica tierkv_watch PkgConfig::TIERKV_XXHASH)
 tierkv_module(checks tierkv_kv ${client_packages} PkgConfig::TIERKV_XXHASH)
 tierkv_module(monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
@@ -78,7 +79,7 @@ target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tier
 
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.c)
 add_executable(tierkv ${cli_sources})
-target_link_libraries(tierkv PRIVATE tierkv_client tierkv_backup ${client_packages} PkgConfig::TIERKV_OPENSSL)
+target_link_libraries(tierkv PRIVATE tierkv_client tierkv_formats tierkv_backup ${client_packages} PkgConfig::TIERKV_OPENSSL)
 
 if(TIERKV_INSTALL)
   install(TARGETS tierkvd tierkv)

@@ -57,6 +57,7 @@ set(libs_watch tierkv_watch tierkv_tiers)
 set(libs_dns tierkv_dns)
 # A fake stands in for the replica: its symbols are found before the library's.
 set(libs_http tierkv_api tierkv_server tierkv_replica)
+set(libs_formats tierkv_formats)
 set(libs_json tierkv_json)
 set(libs_checks tierkv_checks)
 set(libs_monitor tierkv_monitor)
@@ -351,7 +352,7 @@ if(TIERKV_FUZZ)
     add_executable(${name} ${source})
     target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-    target_link_libraries(${name} PRIVATE tierkv_api tierkv_server tierkv_dns tierkv_replica tierkv_state tierkv_command tierkv_tiers
+    target_link_libraries(${name} PRIVATE tierkv_formats tierkv_api tierkv_server tierkv_dns tierkv_replica tierkv_state tierkv_command tierkv_tiers
                           tierkv_base)
     add_dependencies(fuzzers ${name})
   endforeach()

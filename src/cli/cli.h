@@ -31,7 +31,7 @@ enum cli_exit {
 
 #define CLI_ITEMS_MAX 64
 
-/* An option of user or role. Some may be repeated, and their order counts. */
+/* An option of user, role or exec. Some may be repeated, and their order counts. */
 struct cli_item {
     const char *option; /* Its name */
     const char *text;   /* "" for an option without an argument */
@@ -46,6 +46,11 @@ struct cli {
     const char *delimiter, *exec, *node;
     const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
     bool follow, delete, skip;
+    const char *into, *format, *to; /* Of files */
+    bool dry_run, in_steps, allow_empty;
+    const char *template, *check_command, *reload, *cache, *mode, *signal; /* Of delivery */
+    uint64_t settle_ms;
+    const char *pointer, *if_revision;
     const char *folder; /* Of certificates */
     uint64_t days;
     bool renew;
@@ -87,6 +92,8 @@ int cli_run_backup(struct cli *cli, char **arguments, int n);
 int cli_run_certificates(struct cli *cli, char **arguments, int n);
 int cli_run_delete(struct cli *cli, char **arguments, int n);
 int cli_run_diff(struct cli *cli, char **arguments, int n);
+int cli_run_edit(struct cli *cli, char **arguments, int n);
+int cli_run_exec(struct cli *cli, char **arguments, int n);
 int cli_run_export(struct cli *cli, char **arguments, int n);
 int cli_run_get(struct cli *cli, char **arguments, int n);
 int cli_run_health(struct cli *cli, char **arguments, int n);
@@ -97,10 +104,13 @@ int cli_run_list(struct cli *cli, char **arguments, int n);
 int cli_run_lock(struct cli *cli, char **arguments, int n);
 int cli_run_login(struct cli *cli, char **arguments, int n);
 int cli_run_members(struct cli *cli, char **arguments, int n);
+int cli_run_patch(struct cli *cli, char **arguments, int n);
 int cli_run_put(struct cli *cli, char **arguments, int n);
+int cli_run_render(struct cli *cli, char **arguments, int n);
 int cli_run_role(struct cli *cli, char **arguments, int n);
 int cli_run_rollback(struct cli *cli, char **arguments, int n);
 int cli_run_status(struct cli *cli, char **arguments, int n);
+int cli_run_sync(struct cli *cli, char **arguments, int n);
 int cli_run_tiers(struct cli *cli, char **arguments, int n);
 int cli_run_top(struct cli *cli, char **arguments, int n);
 int cli_run_txn(struct cli *cli, char **arguments, int n);
@@ -108,6 +118,10 @@ int cli_run_user(struct cli *cli, char **arguments, int n);
 int cli_run_watch(struct cli *cli, char **arguments, int n);
 int cli_run_whoami(struct cli *cli, char **arguments, int n);
 int cli_run_complete(struct cli *cli, char **arguments, int n);
+
+/* Adds a slash to a prefix that ends with a letter or digit, so that app does not take in apple/. From malloc;
+ * NULL: out of memory. */
+char *cli_folder(const char *prefix);
 
 /* Says that there is no memory. Returns CLI_FAILED. */
 int cli_no_memory(void);

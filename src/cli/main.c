@@ -7,6 +7,7 @@
 #include "cli/screen.h"
 #include "common/progress.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -23,6 +24,13 @@ int cli_report_errno(const char *path)
 {
     fprintf(stderr, "tierkv: %s: %s\n", path, strerror(errno));
     return CLI_FAILED;
+}
+
+char *cli_folder(const char *prefix)
+{
+    const bool is_open = *prefix != '\0' && !ispunct((unsigned char)prefix[strlen(prefix) - 1]);
+    char *folder;
+    return asprintf(&folder, "%s%s", prefix, is_open ? "/" : "") >= 0 ? folder : NULL;
 }
 
 uint64_t cli_now_ms(clockid_t clock)
@@ -108,6 +116,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     }
     const struct cli_verb *verb = at < argc ? cli_verb_find(argv[at]) : NULL;
     bool all_read = at > 0 && strcmp(argv[at - 1], "--") == 0;
+    const bool has_items = cli->n_items > 0;
     *ret_verb = verb;
     *ret_first = at + 1;
     if (verb != NULL && !all_read) {
@@ -135,7 +144,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
         return cli_usage_error("unknown command ", argv[at]);
     }
     /* Before the verb, nobody knew whose option it was. */
-    if (cli->n_items > 0 && strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0) {
+    if (has_items && strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0) {
         return cli_usage_error("only user and role take --", cli->items[0].option);
     }
     int n = argc - *ret_first;
@@ -156,6 +165,7 @@ int main(int argc, char **argv)
     struct cli cli = {.endpoints = endpoints != NULL && *endpoints != '\0' ? endpoints
                                                                            : CLI_ENDPOINTS_DEFAULT,
                       .timeout_ms = 5000,
+                      .settle_ms = 200,
                       .folder = "certificates"};
     const struct cli_verb *verb = NULL;
     int first = 0;

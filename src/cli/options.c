@@ -3,6 +3,7 @@
 
 #include "client/call.h"
 #include "common/duration.h"
+#include "formats/formats.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -144,6 +145,40 @@ static const struct cli_option options[] = {
     {"to", 0, "KEY", KIND_ITEM, 0, "role", "Ends the range of --from before this key."},
     {"service", 0, "NAME", KIND_ITEM, 0, "role", "Only this service."},
     {"service-prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All services whose names begin so."},
+    {"into", 0, "PREFIX", KIND_TEXT, AT(into), "import diff",
+     "The names of the file or directory lie below PREFIX."},
+    {"format", 0, "FORMAT", KIND_TEXT, AT(format), "import diff export render",
+     FORMAT_NAMES ". Default: by the name of the file."},
+    {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import",
+     "Print what would change, and write nothing."},
+    {"in-steps", 0, NULL, KIND_FLAG, AT(in_steps), "import",
+     "Allow several transactions. Readers then see a part of the changes."},
+    {"to", 0, "DIR", KIND_TEXT, AT(to), "export",
+     "Write one file for each key into this new or empty directory."},
+    {"to", 0, "FILE", KIND_TEXT, AT(to), "render", "The file to write."},
+    {"template", 0, "FILE", KIND_TEXT, AT(template), "render",
+     "Fill in {{key}} and {{key:-default}}."},
+    {"follow", 0, NULL, KIND_FLAG, AT(follow), "sync render exec",
+     "Go on with every change, until you end the command."},
+    {"settle", 0, "TIME", KIND_WAIT, AT(settle_ms), "sync render exec",
+     "With --follow: wait so long for further changes (200ms)."},
+    {"check", 0, "COMMAND", KIND_TEXT, AT(check_command), "sync render exec",
+     "Run this first, with the new state in $TIERKV_CANDIDATE. If it fails, the old state stays."},
+    {"reload", 0, "COMMAND", KIND_TEXT, AT(reload), "sync render exec",
+     "Run this after each switch."},
+    {"cache", 0, "FILE", KIND_TEXT, AT(cache), "sync render exec",
+     "Keep the last good state here, and use it if no node can serve."},
+    {"mode", 0, "OCTAL", KIND_TEXT, AT(mode), "sync render", "Permissions of the files (0600)."},
+    {"allow-empty", 0, NULL, KIND_FLAG, AT(allow_empty), "import sync render exec",
+     "Go on even if there is no key at all."},
+    {"signal", 0, "NAME", KIND_TEXT, AT(signal), "exec",
+     "With --follow: send this signal instead of restarting the command."},
+    {"allow", 0, "NAME", KIND_ITEM, 0, "exec",
+     "Let a key set this variable, such as PATH. May be repeated."},
+    {"pointer", 0, "POINTER", KIND_TEXT, AT(pointer), "get",
+     "Only this part of a JSON value, such as /db/port."},
+    {"if-revision", 0, "N", KIND_TEXT, AT(if_revision), "put patch",
+     "Only if the key is at this revision; 0: only if it does not exist."},
 };
 
 #define OPTIONS_N (sizeof(options) / sizeof(options[0]))
