@@ -417,8 +417,8 @@ static void refusal_tell(struct replica *replica, const char *refusal)
     atomic_store(&replica->health.no_space_at_all, deletes_too);
     snprintf(replica->health.refusal, sizeof(replica->health.refusal), "%s", refusal);
     /* Also refuses admitted writes that are not proposed yet: nobody knows how long they would
-     * wait. */
-    if (refuses) {
+     * wait. Those of a former leader wait only for the name of the next. */
+    if (refuses && driver_is_leader(&replica->driver)) {
         propose_refuse(replica, deletes_too, REPLICA_NO_SPACE);
     }
 }
