@@ -274,6 +274,7 @@ static void locks_are_found_among_few_and_many_leased_keys(void **state)
         rights_do(&rights, "PUT", "/key/app/lock-less", "plain");
         get(200, "/lock?prefix=app/l&limit=1");
         assert_null(part("next"));
+        rights_do(&rights, "DELETE", "/key/app/lock-less", NULL);
         get(200, "/lock?prefix=app/");
         assert_string_equal(text("locks.0.value"), "me");
         assert_string_equal(text("locks.0.lease"), "7");

@@ -236,7 +236,7 @@ static void a_query_that_is_not_understood_is_refused(void **state)
     static const char *const bad[] = {
         "/tiers/cost?memroy=4",   "/tiers/cost?memory=",      "/tiers/cost?memory=-1",
         "/tiers/cost?ssd_us=9e9", "/tiers/cost?ssd_us=99999", "/tiers/cost?quantile=1",
-        "/tiers/cost?&",          "/tiers/cost?memory"};
+        "/tiers/cost?=",          "/tiers/cost?memory"};
 
     json_decref(wait_for_curve());
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {

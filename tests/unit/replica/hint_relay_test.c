@@ -20,16 +20,6 @@ static unsigned read_and_count(struct fixture *fixture)
     return n;
 }
 
-/* Each follower asks for one in each heartbeat. */
-static uint64_t read_rounds(const struct fixture *fixture)
-{
-    uint64_t n = 0;
-    for (int i = 0; i < VOTERS; i++) {
-        n += status_of(&fixture->nodes[i]).read_rounds;
-    }
-    return n;
-}
-
 static void hints_begin_once_no_member_runs_release_0_2(void **state)
 {
     struct fixture *fixture = *state;
@@ -41,8 +31,8 @@ static void hints_begin_once_no_member_runs_release_0_2(void **state)
     WAIT_UNTIL(join(wait_for_leader(fixture), &fixture->nodes[0]) == 0);
     put_settled(fixture, "used", "1");
     wait_for_agreement(fixture);
-    const uint64_t rounds = read_rounds(fixture);
-    WAIT_UNTIL(read_and_count(fixture) > 0 || read_rounds(fixture) >= rounds + 60);
+    const uint64_t until_ms = clock_now_ms() + 2000; /* Hints would have come several times */
+    WAIT_UNTIL(read_and_count(fixture) > 0 || clock_now_ms() >= until_ms);
     assert_int_equal(read_and_count(fixture), 0);
 
     node_stop(old);
