@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "common/key.h"
 #include "json/body_fault.h"
+#include "json/body_value.h"
 
 #include <stdarg.h>
 #include <stdint.h>
@@ -484,10 +485,15 @@ static bool is_utf8_object(const char *body, size_t n, const char *first)
            utf8_prefix(body, n) == n;
 }
 
+static size_t mark_bytes(const char *bytes, size_t n)
+{
+    return n >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+}
+
 bool body_object_read(const char *bytes, size_t n, size_t members_max,
                       struct body_object *ret_object, struct body_error *ret_error)
 {
-    size_t mark = n >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    size_t mark = mark_bytes(bytes, n);
     struct reader reader = {.begin = bytes + mark, .at = bytes + mark, .end = bytes + n};
     struct body_object object = {0};
 
@@ -533,4 +539,39 @@ const struct body_member *body_object_find(const struct body_object *object, con
         }
     }
     return NULL;
+}
+
+/* ---- Ranges: see body_value.h ---- */
+
+bool body_value_read(struct body_range text, char *room, struct body_range *ret_value,
+                     struct body_error *ret_error)
+{
+    text.at += mark_bytes(text.at, body_range_bytes(text));
+    const size_t n = body_range_bytes(text);
+    struct reader reader = {.begin = text.at, .at = text.at, .end = text.end, .out = room};
+
+    skip_space(&reader);
+    if (reader.at == reader.end || utf8_prefix(text.at, n) < n || (n > 1 && text.at[1] == '\0')) {
+        return body_fault_tell_form(text.at, n, ret_error);
+    }
+    struct body_range value = {.at = reader.at};
+    if (!copy_value(&reader, 0)) {
+        return fault_tell(&reader, 0, ret_error);
+    }
+    value.end = reader.at;
+    skip_space(&reader);
+    if (reader.at < reader.end) {
+        reader.fault = BODY_FAULT_REST;
+        return fault_tell(&reader, 0, ret_error);
+    }
+    *ret_value = value;
+    return true;
+}
+
+size_t body_string_decode(struct body_range string, char *out)
+{
+    struct reader reader = {.at = string.at, .end = string.end, .out = out};
+
+    (void)read_text(&reader);
+    return (size_t)(reader.out - out);
 }
