@@ -66,7 +66,8 @@ static void answer_question(h2o_req_t *req, struct loop *loop)
     const h2o_iovec_t *headers = field(req, "access-control-request-headers");
 
     respond_begin(req, loop, 200);
-    header_add(req, "access-control-allow-methods", H2O_STRLIT("GET, HEAD, PUT, POST, DELETE"));
+    header_add(req, "access-control-allow-methods",
+               H2O_STRLIT("GET, HEAD, PUT, PATCH, POST, DELETE"));
     if (headers != NULL) {
         header_add(req, "access-control-allow-headers", headers->base, headers->len);
     }

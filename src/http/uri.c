@@ -103,8 +103,8 @@ bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query
         {.name = "meta", .kind = PARAMETER_FLAG, .at = MEMBER(meta)},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
     };
-    static const struct parameter_list own = {"level, raw, max_stale, revision, meta and peek",
-                                              list, 3};
+    static const struct parameter_list own = {
+        "level, raw, max_stale, revision, pointer, meta and peek", list, 3};
 
     return query_parse(USUAL, &own, text, n, ret_query, error_text);
 }

@@ -302,7 +302,7 @@ static void wrong_requests_get_errors_that_say_why(void **state)
     expect_error(404, (struct http_request){.path = "/"});
     expect_error(404, (struct http_request){.path = "/keys"});
     struct http_answer answer =
-        expect(405, (struct http_request){.method = "PATCH", .path = "/key/a", .body = "x"});
+        expect(405, (struct http_request){.method = "POST", .path = "/key/a", .body = "x"});
     assert_non_null(http_header(&answer, "Allow"));
     assert_non_null(strstr(http_header(&answer, "Allow"), "PUT"));
     http_free(&answer);

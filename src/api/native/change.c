@@ -62,7 +62,7 @@ static bool query_read_change(h2o_req_t *req, struct loop *loop, struct change_q
         return false;
     }
     ret_query->has_flags = (given & GIVEN_FLAGS) != 0;
-    if (h2o_memis(req->method.base, req->method.len, H2O_STRLIT("DELETE")) &&
+    if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("PUT")) &&
         (ret_query->keep ||
          (ret_query->ttl_ms | ret_query->lease | ret_query->flags | ret_query->from) != 0)) {
         respond_error(req, loop, 400, "invalid_query",
@@ -262,47 +262,49 @@ uint64_t change_expires_ms(uint64_t ttl_ms)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000 + ttl_ms;
 }
 
-static void change_refuse(struct request *request, const struct replica_operation *operation)
+void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_t present)
 {
-    struct loop *loop = request->loop;
-    h2o_req_t *req = request_take(request);
-    const size_t *fence = request->own;
-
-    if (fence != NULL && operation->refused_at == *fence) {
+    if (is_lock_lost) {
         respond_error(req, loop, 412, "lock_lost", "the lock is no longer the one of this token",
                       OUTCOME_NOT_APPLIED);
         return;
     }
-    if (operation->present != 0) {
-        value_answer_add_etag(req, operation->present);
+    if (present != 0) {
+        value_answer_add_etag(req, present);
     }
-    const char *text = operation->present == 0 ? "the key does not exist"
+    const char *text = present == 0 ? "the key does not exist"
                        : h2o_find_header(&req->headers, H2O_TOKEN_IF_MATCH, -1) != -1
                            ? preferences_mismatch_text(req)
                            : "the key exists: see the ETag";
     respond_error(req, loop, 412, "changed", text, OUTCOME_NOT_APPLIED);
 }
 
-void change_replied(struct request *request, const struct replica_operation *operation)
+void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision)
 {
     static const char before[] = "{\"revision\":", after[] = "}\n";
-    struct loop *loop = request->loop;
     char text[sizeof(before) + JSON_NUMBER_BYTES + sizeof(after)], *end;
 
-    metrics_observe(METRIC_WRITE_LATENCY, loop->replies_us - request->began_us);
-    if (operation->status == REPLICA_REFUSED) {
-        change_refuse(request, operation);
-        return;
-    }
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, true);
-        return;
-    }
     memcpy(text, before, sizeof(before) - 1);
-    end = json_number_write(text + sizeof(before) - 1, operation->revision);
+    end = json_number_write(text + sizeof(before) - 1, revision);
     memcpy(end, after, sizeof(after) - 1);
     end += sizeof(after) - 1;
-    respond_json(request_take(request), loop, 200, text, (size_t)(end - text));
+    respond_json(req, loop, 200, text, (size_t)(end - text));
+}
+
+void change_replied(struct request *request, const struct replica_operation *operation)
+{
+    struct loop *loop = request->loop;
+    const size_t *fence = request->own;
+
+    metrics_observe(METRIC_WRITE_LATENCY, loop->replies_us - request->began_us);
+    if (operation->status == 0) {
+        change_answer(request_take(request), loop, operation->revision);
+    } else if (operation->status == REPLICA_REFUSED) {
+        change_refuse(request_take(request), loop, fence != NULL && operation->refused_at == *fence,
+                      operation->present);
+    } else {
+        respond_replica_error(request, operation->status, true);
+    }
 }
 
 /* ---- Carrying it out ---- */

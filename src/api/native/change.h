@@ -8,7 +8,7 @@
 #include "http/parameters.h"
 #include "kv/write.h"
 
-/* The parameters of PUT and DELETE /key/K. */
+/* The parameters of PUT, PATCH and DELETE /key/K. */
 struct change_query {
     struct uri_query usual; /* Those of reads are accepted, and have no effect */
     uint64_t ttl_ms, lease, flags, from, token;
@@ -37,5 +37,8 @@ void change_submit(h2o_req_t *req, struct loop *loop, const struct change *chang
                    struct kv_change op);
 /* Answers a write with its revision, or with why it has failed. For a request whose `own` is NULL. */
 void change_replied(struct request *request, const struct replica_operation *operation);
+/* Its 200, and its 412. `present` is the revision of the key; 0: it is absent. */
+void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision);
+void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_t present);
 
 #endif

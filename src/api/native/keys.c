@@ -6,6 +6,8 @@
 #include "api/native/change.h"
 #include "api/native/key_wait.h"
 #include "api/native/list.h"
+#include "api/native/patch.h"
+#include "api/native/pointer.h"
 #include "api/native/txn.h"
 #include "api/native/value_answer.h"
 #include "base/metrics.h"
@@ -286,24 +288,25 @@ static bool type_fits(h2o_req_t *req, struct loop *loop)
     while (n < req->headers.entries[i].value.len && type[n] != ';' && type[n] != ' ') {
         n++;
     }
-    if (may_be_json(type, n)) {
+    /* As a merge patch, the array of a JSON Patch (RFC 6902) would replace the document. */
+    const bool merges = method_is(req, "PATCH");
+    if (may_be_json(type, n) &&
+        !(merges && h2o_lcstris(type, n, H2O_STRLIT("application/json-patch+json")))) {
         return true;
     }
     snprintf(message, sizeof(message),
-             "the body's type is %.*s; send a JSON object (application/json)", n < 80 ? (int)n : 80,
-             type);
+             "the body's type is %.*s; send a JSON object (application/%sjson)",
+             n < 80 ? (int)n : 80, type, merges ? "merge-patch+" : "");
     respond_error(req, loop, 415, "unsupported_media_type", message, OUTCOME_NOT_APPLIED);
     return false;
 }
 
-static bool post_is_taken(h2o_req_t *req, struct loop *loop,
-                          bool (*read)(h2o_req_t *, struct loop *, struct uri_query *),
-                          struct uri_query *ret_query)
+/* Whether this node takes a JSON body of this type and size. If not, the request was answered. */
+static bool json_is_taken(h2o_req_t *req, struct loop *loop)
 {
     uint64_t bytes_max = loop->server->options.max_body_bytes;
 
-    if (!read(req, loop, ret_query) || conditions_are_refused(req, loop) || !is_whole(req, loop) ||
-        !type_fits(req, loop)) {
+    if (!is_whole(req, loop) || !type_fits(req, loop)) {
         return false;
     }
     if (req->entity.len > bytes_max) {
@@ -311,6 +314,23 @@ static bool post_is_taken(h2o_req_t *req, struct loop *loop,
         return false;
     }
     return !redirected(req, loop);
+}
+
+static void key_patch(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
+{
+    struct change change;
+
+    if (change_read(req, loop, key, key_len, &change) && json_is_taken(req, loop)) {
+        patch_submit(req, loop, &change, (struct kv_bytes){key, key_len});
+    }
+}
+
+static bool post_is_taken(h2o_req_t *req, struct loop *loop,
+                          bool (*read)(h2o_req_t *, struct loop *, struct uri_query *),
+                          struct uri_query *ret_query)
+{
+    return read(req, loop, ret_query) && !conditions_are_refused(req, loop) &&
+           json_is_taken(req, loop);
 }
 
 bool txn_is_taken(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
@@ -411,6 +431,10 @@ static void on_key(h2o_req_t *req, struct loop *loop, const char *path, size_t p
         return;
     }
     if (method_is(req, "GET") || method_is(req, "HEAD")) {
+        if (pointer_is_asked(req)) {
+            pointer_endpoint(req, loop, (struct kv_bytes){key, key_len});
+            return;
+        }
         if (!query_read_key(req, loop, &query)) {
             return;
         }
@@ -422,10 +446,12 @@ static void on_key(h2o_req_t *req, struct loop *loop, const char *path, size_t p
         }
     } else if (method_is(req, "PUT")) {
         key_put(req, loop, key, key_len);
+    } else if (method_is(req, "PATCH")) {
+        key_patch(req, loop, key, key_len);
     } else if (method_is(req, "DELETE")) {
         key_delete(req, loop, key, key_len);
     } else {
-        respond_not_allowed(req, loop, "GET, HEAD, PUT, DELETE");
+        respond_not_allowed(req, loop, "GET, HEAD, PUT, PATCH, DELETE");
     }
 }
 

@@ -29,6 +29,7 @@ static bool writes_keys(const h2o_req_t *req)
     const h2o_iovec_t *method = &req->input.method, *path = &req->input.path;
 
     return (h2o_memis(method->base, method->len, H2O_STRLIT("PUT")) ||
+            h2o_memis(method->base, method->len, H2O_STRLIT("PATCH")) ||
             h2o_memis(method->base, method->len, H2O_STRLIT("POST"))) &&
            path->len >= 4 && memcmp(path->base, "/key", 4) == 0;
 }

@@ -1,0 +1,104 @@
+/* See patch.h: translates to kv_update() and back. Runs on the loop's thread. */
+#include "api/native/patch.h"
+
+#include "api/native/call.h"
+#include "api/native/value_answer.h"
+#include "http/respond.h"
+#include "kv/update.h"
+#include "json/merge.h"
+
+#include <stdlib.h>
+
+/* In the request's pool. */
+struct patching {
+    struct runner runner; /* First */
+    struct kv_update update;
+    struct body_range patch;
+    struct body_error error; /* Of the last attempt that has failed */
+};
+
+static enum kv_update_outcome patch_edit(struct kv_call *call, struct kv_bytes *value)
+{
+    struct patching *patching = H2O_STRUCT_FROM_MEMBER(struct patching, update, call->context);
+    const char *at = value->n > 0 ? value->at : "";
+    struct text result;
+
+    if (!json_merge((struct body_range){at, at + value->n}, patching->patch, call->value_bytes_max,
+                    &result, &patching->error)) {
+        value->at = NULL;
+        return patching->error.status == 409   ? KV_UPDATE_UNFIT
+               : patching->error.status == 413 ? KV_UPDATE_TOO_LARGE
+                                               : KV_UPDATE_DONE;
+    }
+    *value = (struct kv_bytes){arena_copy(&call->work, result.bytes, result.n), result.n};
+    free(result.bytes);
+    return KV_UPDATE_DONE;
+}
+
+static void guard_refuse(h2o_req_t *req, struct loop *loop, const struct kv_update *update)
+{
+    const struct kv_write *write = &update->write;
+
+    change_refuse(req, loop,
+                  update->guard < write->n_guards &&
+                      write->guards[update->guard].target == KV_COMPARE_TOKEN,
+                  update->present);
+}
+
+static void patch_done(struct runner *runner)
+{
+    const struct patching *patching = (struct patching *)runner;
+    const struct body_error *error = &patching->error; /* A repetition may lack it */
+    struct loop *loop = runner->loop;
+
+    if (native_call_failed(runner, true)) {
+        return;
+    }
+    kv_call_answered(&runner->call);
+    h2o_req_t *req = request_take(runner->request);
+    switch (patching->update.outcome) {
+    case KV_UPDATE_DONE:
+        change_answer(req, loop, runner->call.revision);
+        break;
+    case KV_UPDATE_ABSENT:
+        value_answer_error(req, loop, TIERS_NOT_FOUND);
+        break;
+    case KV_UPDATE_UNFIT:
+        respond_error(req, loop, 409, "not_json",
+                      error->status == 409 ? error->message : "the key's value was not JSON",
+                      OUTCOME_NOT_APPLIED);
+        break;
+    case KV_UPDATE_TOO_LARGE:
+        respond_error(req, loop, 413, "value_too_large",
+                      error->status == 413 ? error->message : "the patched value was too large",
+                      OUTCOME_NOT_APPLIED);
+        break;
+    case KV_UPDATE_GUARDED:
+        guard_refuse(req, loop, &patching->update);
+        break;
+    }
+}
+
+void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change,
+                  struct kv_bytes key)
+{
+    const char *body = req->entity.len > 0 ? req->entity.base : "";
+    const struct body_range patch = {body, body + req->entity.len};
+    struct body_error error;
+
+    if (!json_merge_check(patch, &error)) {
+        respond_error(req, loop, error.status, error.code, error.message, OUTCOME_NOT_APPLIED);
+        return;
+    }
+    struct patching *patching = native_call_new(req, loop, NULL, sizeof(*patching), patch_done);
+    if (patching != NULL) {
+        patching->patch = patch;
+        patching->update = (struct kv_update){.key = key,
+                                              .write = change->write,
+                                              .is_dry = change->query.dry_run,
+                                              .edit = patch_edit};
+        patching->runner.call.peeks = change->query.dry_run;
+        kv_update(&patching->runner.call, &patching->update);
+        runner_run(&patching->runner);
+    }
+}

@@ -1,0 +1,111 @@
+/* See pointer.h. The part is sent straight from the record, which the call keeps. Runs on the loop's thread. */
+#include "api/native/pointer.h"
+
+#include "api/native/call.h"
+#include "api/native/keys.h"
+#include "api/native/value_answer.h"
+#include "http/parameters.h"
+#include "http/preferences.h"
+#include "http/respond.h"
+#include "json/pointer.h"
+
+#include <string.h>
+
+#define POINTER_BYTES_MAX 4096
+#define GIVEN_MAX_STALE   2
+
+struct pointer_query {
+    struct uri_query usual;
+    struct parameter_text pointer;
+};
+
+/* In the request's pool. */
+struct pointing {
+    struct runner runner; /* First */
+    struct body_range pointer;
+};
+
+static void part_answer(h2o_req_t *req, struct loop *loop, struct kv_row row,
+                        struct body_range pointer)
+{
+    const bool is_known = preferences_has(req, row.mod_revision);
+    const bool head = is_known || method_is(req, "HEAD");
+    struct body_error error;
+    struct body_range part;
+
+    value_answer_add_etag(req, row.mod_revision);
+    if (!json_pointer_find((struct body_range){row.value.at, row.value.at + row.value.n}, pointer,
+                           &part, &error)) {
+        respond_error(req, loop, error.status, error.code, error.message, OUTCOME_NONE);
+    } else if (!preferences_match_holds(req, row.mod_revision)) {
+        respond_error(req, loop, 412, "changed", preferences_mismatch_text(req), OUTCOME_NONE);
+    } else if (head || value_answer_admit(req, loop, body_range_bytes(part))) {
+        respond_begin(req, loop, is_known ? 304 : 200);
+        respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
+        respond_body(req, part.at, body_range_bytes(part), head);
+    }
+}
+
+static void pointer_done(struct runner *runner)
+{
+    if (native_call_failed(runner, false)) {
+        return;
+    }
+    h2o_req_t *req = request_take(runner->request);
+    if (runner->call.record == NULL) {
+        value_answer_error(req, runner->loop, TIERS_NOT_FOUND);
+    } else {
+        part_answer(req, runner->loop, row_of_record(runner->call.record),
+                    ((struct pointing *)runner)->pointer);
+    }
+}
+
+bool pointer_is_asked(const h2o_req_t *req)
+{
+    if (req->query_at == SIZE_MAX || req->path.len - req->query_at < strlen("?pointer")) {
+        return false;
+    }
+    const char *query = req->path.base + req->query_at;
+    return memcmp(query, H2O_STRLIT("?pointer")) == 0 ||
+           memmem(query, req->path.len - req->query_at, H2O_STRLIT("&pointer")) != NULL;
+}
+
+void pointer_endpoint(h2o_req_t *req, struct loop *loop, struct kv_bytes key)
+{
+#define MEMBER(name) offsetof(struct pointer_query, name)
+    static const struct parameter list[] = {
+        {"level", PARAMETER_LEVEL, MEMBER(usual.level), 0, 0, NULL},
+        {"max_stale", PARAMETER_DURATION, MEMBER(usual.stale_ms_max), 0, UINT64_MAX, NULL},
+        {"pointer", PARAMETER_TEXT, MEMBER(pointer), 0, POINTER_BYTES_MAX, NULL},
+        {"revision", PARAMETER_NUMBER, MEMBER(usual.revision), 1, UINT64_MAX - 1, "a revision"},
+        {"raw", PARAMETER_FLAG, MEMBER(usual.raw), 0, 0, NULL},
+        {"peek", PARAMETER_FLAG, MEMBER(usual.peek), 0, 0, NULL},
+    };
+    static const struct parameter_list parameters = {
+        "pointer, level, max_stale, revision, raw and peek", list, sizeof(list) / sizeof(list[0])};
+    const size_t n = req->path.len - req->query_at - 1;
+    struct pointer_query query = {0};
+    char error_text[URI_ERROR_BYTES];
+    struct pointing *pointing;
+    uint64_t given;
+
+    if (!parameters_parse_texts(&parameters, req->path.base + req->query_at + 1, n,
+                                h2o_mem_alloc_pool(&req->pool, n), &query, sizeof(query), &given,
+                                error_text)) {
+        respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NONE);
+        return;
+    }
+    const struct body_range pointer = {query.pointer.bytes, query.pointer.bytes + query.pointer.n};
+    query.usual.stale_bounded = (given & GIVEN_MAX_STALE) != 0;
+    if (!json_pointer_is_valid(pointer)) {
+        respond_error(req, loop, 400, "invalid_query",
+                      "pointer must begin with a slash, as in /db/port; in a name, write ~0 for ~ "
+                      "and ~1 for /",
+                      OUTCOME_NONE);
+    } else if ((pointing = native_call_new(req, loop, &query.usual, sizeof(*pointing),
+                                           pointer_done)) != NULL) {
+        pointing->pointer = pointer;
+        kv_get(&pointing->runner.call, key, query.usual.revision);
+        runner_run(&pointing->runner);
+    }
+}

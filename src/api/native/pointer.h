@@ -1,0 +1,12 @@
+/* GET /key/K?pointer=P: reads a part of a JSON document. */
+#ifndef TIERKV_API_NATIVE_POINTER_H
+#define TIERKV_API_NATIVE_POINTER_H
+
+#include "front/loop.h"
+#include "kv/span.h"
+
+bool pointer_is_asked(const h2o_req_t *req);
+/* The key lies in the request's pool. */
+void pointer_endpoint(h2o_req_t *req, struct loop *loop, struct kv_bytes key);
+
+#endif
