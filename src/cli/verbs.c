@@ -1,16 +1,15 @@
 /* What each verb does: one call of libtierkv and one way of printing its result. */
 #include "cli/cluster/replace.h"
 #include "cli/identity.h"
+#include "cli/key.h"
 #include "cli/options.h"
 #include "cli/rows.h"
 
 #include "client/call.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* No server takes a longer value (the largest max_value_bytes). */
-#define VALUE_BYTES_MAX ((size_t)16 << 20)
 
 int cli_report(const struct cli *cli, int error)
 {
@@ -52,38 +51,66 @@ int cli_exit_of(int error)
     }
 }
 
-int cli_run_put(struct cli *cli, char **arguments, int n)
+static int put_plain(struct cli *cli, const struct cli_key_write *write)
 {
-    char *input = NULL;
-    const char *value;
-    size_t length;
-    uint64_t revision;
-
-    if (n == 2 && strcmp(arguments[1], "-") != 0) {
-        value = arguments[1];
-        length = strlen(arguments[1]);
-    } else {
-        int code = cli_file_read("-", VALUE_BYTES_MAX, &input, &length);
-        if (code != CLI_OK) {
-            return code;
-        }
-        value = input;
-    }
-    const struct tierkv_operation operation = {.key = arguments[0],
-                                               .key_len = strlen(arguments[0]),
-                                               .value = value,
-                                               .value_len = length,
+    const struct tierkv_operation operation = {.key = write->key,
+                                               .key_len = strlen(write->key),
+                                               .value = write->body,
+                                               .value_len = write->body_len,
                                                .ttl_ms = cli->ttl_ms,
                                                .lease = cli->lease};
-    int status =
-        cli->ttl_ms != 0 || cli->lease != 0
-            ? tierkv_txn(cli->client, NULL, 0, &operation, 1, &revision)
-            : tierkv_put(cli->client, operation.key, operation.key_len, value, length, &revision);
-    free(input);
-    if (status != 0) {
-        return cli_report(cli, status);
+    uint64_t revision;
+
+    const int status = cli->ttl_ms != 0 || cli->lease != 0
+                           ? tierkv_txn(cli->client, NULL, 0, &operation, 1, &revision)
+                           : tierkv_put(cli->client, operation.key, operation.key_len, write->body,
+                                        write->body_len, &revision);
+    return status == 0 ? cli_print_revision(revision, cli->json) : cli_report(cli, status);
+}
+
+/* KEY [BODY], for put and patch. */
+static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
+{
+    char query[80] = "", *end = query, *input = NULL;
+    struct cli_key_write write = {.key = arguments[0],
+                                  .query = query,
+                                  .is_patch = is_patch,
+                                  .is_conditional = cli->if_revision != NULL};
+    int code = CLI_OK;
+
+    if (cli->if_revision != NULL && strcmp(cli->if_revision, "0") != 0 &&
+        !cli_number_read(cli->if_revision, &write.revision)) {
+        return cli_usage_error("--if-revision takes a revision or 0, not ", cli->if_revision);
     }
-    return cli_print_revision(revision, cli->json);
+    if (cli->ttl_ms != 0) {
+        end += snprintf(end, sizeof(query) / 2, "?ttl=%" PRIu64 "ms", cli->ttl_ms);
+    }
+    if (cli->lease != 0) {
+        snprintf(end, sizeof(query) / 2, "%clease=%" PRIu64, end == query ? '?' : '&', cli->lease);
+    }
+    if (n == 2 && strcmp(arguments[1], "-") != 0) {
+        write.body = arguments[1];
+        write.body_len = strlen(arguments[1]);
+    } else {
+        code = cli_file_read("-", CLI_VALUE_BYTES_MAX, &input, &write.body_len);
+        write.body = input;
+    }
+    if (code == CLI_OK) {
+        code =
+            is_patch || write.is_conditional ? cli_key_write(cli, &write) : put_plain(cli, &write);
+    }
+    free(input);
+    return code;
+}
+
+int cli_run_put(struct cli *cli, char **arguments, int n)
+{
+    return write_run(cli, arguments, n, false);
+}
+
+int cli_run_patch(struct cli *cli, char **arguments, int n)
+{
+    return write_run(cli, arguments, n, true);
 }
 
 int cli_run_get(struct cli *cli, char **arguments, int n)
@@ -94,6 +121,9 @@ int cli_run_get(struct cli *cli, char **arguments, int n)
     uint64_t mod_revision;
 
     (void)n;
+    if (cli->pointer != NULL) {
+        return cli_key_print_part(cli, arguments[0]);
+    }
     int status =
         tierkv_get(cli->client, arguments[0], key_len, cli->level, &value, &length, &mod_revision);
     if (status != 0) {

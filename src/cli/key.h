@@ -1,0 +1,24 @@
+/* Requests on one key that libtierkv does not offer. All return an exit code; failures are reported. */
+#ifndef TIERKV_CLI_KEY_H
+#define TIERKV_CLI_KEY_H
+
+#include "cli/cli.h"
+
+/* No server takes a longer value (the largest max_value_bytes). */
+#define CLI_VALUE_BYTES_MAX ((size_t)16 << 20)
+
+struct cli_key_write {
+    const char *key, *query; /* The query is empty, or has its question mark */
+    const char *body;
+    size_t body_len;
+    bool is_patch;
+    bool is_conditional;
+    uint64_t revision; /* Which the key must then have; 0: it must be absent */
+};
+
+/* Prints the new revision. */
+int cli_key_write(struct cli *cli, const struct cli_key_write *write);
+/* Prints the part that --pointer names. */
+int cli_key_print_part(struct cli *cli, const char *key);
+
+#endif
