@@ -78,10 +78,10 @@ static struct replica_operation *update_operation(const struct kv_update *update
         ops[n++] = revision_guard(row, i < outcome ? KV_EQUAL : KV_NOT_EQUAL);
     }
     if (outcome == KV_UPDATE_DONE && !update->is_dry) {
-        /* Without keeps_expiry, which release 0.2 lacks. */
+        /* Release 0.2 lacks keeps_expiry, so only a key that expires asks for it. */
         ops[n++] = write_change(&(struct kv_change){.key = row->key,
                                                     .value = row->value,
-                                                    .expires_ms = row->expires_ms,
+                                                    .keeps_expiry = row->expires_ms != 0,
                                                     .keeps_flags = true,
                                                     .keeps_lease = true});
     }
