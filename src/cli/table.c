@@ -53,6 +53,16 @@ static const char top_details[] =
     "Prints reads a second in the last minute on one node, estimated from a sample. Needs the\n"
     "right monitor, and shows only names that you may read.\n";
 
+static const char patch_details[] =
+    "JSON is a merge patch (RFC 7396): {\"db\":{\"port\":5433,\"old\":null}} sets one member and\n"
+    "removes another. All other bytes stay. Without JSON, or with -, it reads stdin.\n";
+
+static const char edit_details[] =
+    "Runs $VISUAL, $EDITOR or vi, prints the diff, and writes unless the key has changed\n"
+    "meanwhile. The editor must wait, as code --wait does. An absent key is created. JSON must\n"
+    "stay JSON, and a value of one line gets no newline. Flags, lease and expiry stay.\n"
+    "After a failure your text stays in a file, whose name is printed.\n";
+
 static const char del_details[] =
     "--prefix deletes any number of keys. Up to 65,536 keys, or 16 MiB of key names, go in one\n"
     "atomic request. More go in steps, and tierkv says so on standard error. Other clients then\n"
@@ -223,6 +233,10 @@ const struct cli_verb cli_verbs[] = {
     VERB("put", "KEY [VALUE]", 1, 2, cli_run_put,
          "Set a key. Without VALUE, or with -, read stdin."),
     VERB("get", "KEY", 1, 1, cli_run_get, "Print the value of a key."),
+    VERB("patch", "KEY [JSON]", 1, 2, cli_run_patch, "Change a part of a JSON value.",
+         .details = patch_details),
+    VERB("edit", "KEY", 1, 1, cli_run_edit, "Change a value in your editor.",
+         .details = edit_details),
     VERB("del", "KEY", 1, 1, cli_run_delete, "Delete a key. An absent key is no error.",
          .details = del_details),
     VERB("list", "[PREFIX]", 0, 1, cli_run_list, "Print all keys that begin with PREFIX.",

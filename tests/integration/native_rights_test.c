@@ -20,6 +20,11 @@ static void key_set(struct rights *root, struct rights_probe *probe)
     rights_do(root, "PUT", "/key/a/k", "secret");
 }
 
+static void document_set(struct rights *root, struct rights_probe *probe)
+{
+    rights_do(root, "PUT", "/key/a/k", "{'a':'secret'}");
+}
+
 /* Appends a revision at which the key exists. */
 static void revision_append(struct rights *root, struct rights_probe *probe)
 {
@@ -160,6 +165,8 @@ static const struct rights_probe forms[] = {
     {.path = "/key/a/k?after=0&wait=1s", .needs = {READ, KEY(RIGHT_WATCH, "a/k")}, SHOWS},
     {ASK("DELETE", "/key/a/k"), .needs = {WRITE}, .prepare = key_set},
     {ASK("PUT", "/key/a/k?from="), .needs = {WRITE, READ}, .prepare = revision_append},
+    {ASK("PATCH", "/key/a/k"), .body = "{'b':1}", .needs = {WRITE, READ}, .prepare = document_set},
+    {ASK("GET", "/key/a/k?pointer=/a"), .needs = {READ}, .prepare = document_set},
     {ASK("PUT", "/key/a/k?dry_run"), .needs = {WRITE}},
     {ASK("PUT", "/key/a/k"), .field = "If-Match: \"1\"", .needs = {WRITE}, .status = 412},
     {ASK("PUT", "/key/a/k?locked=a/lock&token=1"),

@@ -42,6 +42,8 @@ const struct generator native_generators[] = {
      .headers = "$conditions"},
     {10, "PUT /key/cold/(0|1|2|3|4|5|6|7)(0|1|2|3)", "#70000"}, /* More than memory and warm tier hold */
     {4, "PUT /key/$key?from=@", .headers = "$conditions"},
+    {8, "PATCH /key/^($key|b/(0|1|2|3))?$change", "{'(a|b)':(null|1.10|{'c':'$small'})}", .headers = "$conditions"},
+    {5, "^(GET|HEAD) /key/^($key|b/(0|1|2|3))?$level~(revision=@&)pointer=(|/a|/1|/b/c)"},
     {10, "DELETE /key/$key?$change", .headers = "$conditions"},
     {15, "POST /key", "{'a/(0|1|2|3)':'$value','b/(0|1|2|3)':(1.5|true|[1,{}]|'$small'),~('c/(0|1|2|3)':'$value')}",
      .headers = "$author"},
