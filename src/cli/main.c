@@ -105,6 +105,16 @@ static bool reserve_descriptors(void)
     return true;
 }
 
+/* Where the verb's options end. If its usage has a --, that stays among its arguments. */
+static int options_end(const struct cli_verb *verb, int argc, char **argv)
+{
+    int end = strstr(verb->arguments, " -- ") != NULL ? 1 : argc;
+    while (end < argc && strcmp(argv[end], "--") != 0) {
+        end++;
+    }
+    return end;
+}
+
 /* Finds the verb and reads all options. -1: go on; else exit with this code. `argv` then has the
  * arguments behind *ret_first. */
 static int command_line_read(struct cli *cli, int argc, char **argv,
@@ -121,7 +131,8 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     *ret_first = at + 1;
     if (verb != NULL && !all_read) {
         argv[at] = argv[0]; /* getopt_long begins its messages with it */
-        int first = cli_options_read(cli, argc - at, argv + at, verb, verb->has_command);
+        int first = cli_options_read(cli, options_end(verb, argc - at, argv + at), argv + at, verb,
+                                     verb->has_command);
         if (first < 0) {
             return CLI_USAGE;
         }

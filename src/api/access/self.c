@@ -8,6 +8,8 @@
 #include "security/grant_json.h"
 #include "security/token.h"
 
+#include <inttypes.h>
+
 /* NULL: the credentials do not hold. */
 static void login_answer(h2o_req_t *req, struct loop *loop, const char *login, uint64_t ttl_ms)
 {
@@ -81,6 +83,14 @@ static json_t *held_grants_json(const struct held_rights *held)
     return all;
 }
 
+/* NULL: the node has not joined yet. */
+static json_t *cluster_id_json(const struct loop *loop)
+{
+    struct replica_status status;
+    replica_status(loop->server->options.replica, &status);
+    return status.cluster_id != 0 ? json_sprintf("%016" PRIx64, status.cluster_id) : NULL;
+}
+
 void whoami_endpoint(h2o_req_t *req, struct loop *loop)
 {
     static const char *const kinds[] = {[IDENTITY_NONE] = "none",
@@ -104,14 +114,15 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
     struct held_rights held;
     (void)identity_rights(grants, identity, &held); /* The route has checked the identity */
     const bool has_name = grants_name_valid(identity->name, strlen(identity->name));
-    respond_object(
-        req, loop,
-        json_pack("{ss ss so sb so so ss*}", "user", has_name ? identity->name : GRANTS_ANONYMOUS,
-                  "by", kinds[identity->kind], "roles", roles, "checked",
-                  identity_is_checked(grants, identity), "allow",
-                  grant_json_rights(held.rights & RIGHTS_ON_CLUSTER), "grants",
-                  held_grants_json(&held), "datacenter", loop->server->options.datacenter),
-        JSON_COMPACT);
+    respond_object(req, loop,
+                   json_pack("{ss ss so sb so so ss* so*}", "user",
+                             has_name ? identity->name : GRANTS_ANONYMOUS, "by",
+                             kinds[identity->kind], "roles", roles, "checked",
+                             identity_is_checked(grants, identity), "allow",
+                             grant_json_rights(held.rights & RIGHTS_ON_CLUSTER), "grants",
+                             held_grants_json(&held), "datacenter",
+                             loop->server->options.datacenter, "cluster_id", cluster_id_json(loop)),
+                   JSON_COMPACT);
 }
 
 /* A stolen token must not turn into a password. */

@@ -1,0 +1,23 @@
+/* Durable steps on files. False: see errno. */
+#ifndef TIERKV_CLI_DELIVERY_DISK_H
+#define TIERKV_CLI_DELIVERY_DISK_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+/* Makes FOLDER/.tierkv-ROLE.NAME of FOLDER/NAME. A check sees the same extension and the same neighbours, but a
+ * pattern such as *.conf skips the file. */
+bool disk_name_beside(const char *path, const char *role, char ret_path[PATH_MAX]);
+/* Whether a regular file has these bytes and this mode. `folder` is as for openat(). */
+bool disk_file_is(int folder, const char *path, const char *bytes, size_t n, mode_t mode);
+/* Writes and syncs a new file, in place of a leftover. */
+bool disk_create(const char *path, const char *bytes, size_t n, mode_t mode);
+/* Renames, and syncs the folder of `to`. */
+bool disk_rename(const char *from, const char *to);
+/* Both steps, with mode 0600. Several processes may do so at once. */
+bool disk_replace(const char *path, const char *bytes, size_t n);
+/* Syncs a file or a folder. */
+bool disk_flush(const char *path);
+
+#endif
