@@ -88,6 +88,24 @@ static const char watch_details[] =
     "Write \"$TIERKV_KEY\" with its quotes. A key with a zero byte stands in\n"
     "$TIERKV_KEY_BASE64 instead.\n";
 
+#define DELIVERY_DETAILS                                                                           \
+    "\n"                                                                                           \
+    "An empty prefix, an unfit key or a failed check keeps the old state; the exit code is 1.\n"   \
+    "--follow outlasts these and outages, unless there is no old state yet.\n"
+
+static const char sync_details[] =
+    "DIR becomes a symbolic link, which is switched to a new directory for each revision.\n"
+    "A reader that enters DIR once sees one revision.\n" DELIVERY_DETAILS;
+
+static const char render_details[] =
+    "Replaces the file of --to atomically if the result differs. In a template, {{key}} is a name\n"
+    "below PREFIX. The format env names variables as exec does.\n" DELIVERY_DETAILS;
+
+static const char exec_details[] =
+    "The key db/host below PREFIX becomes DB_HOST. Later prefixes win. The command gets tierkv's\n"
+    "signals, and tierkv exits with its code. --check gets the new variables, "
+    "too.\n" DELIVERY_DETAILS;
+
 static const char txn_details[] =
     "Reads a transaction as JSON from FILE or standard input, and prints the server's answer:\n"
     "\n"
@@ -243,6 +261,12 @@ const struct cli_verb cli_verbs[] = {
          .details = list_details),
     VERB("watch", "KEY", 0, 1, cli_run_watch, "Print changes of a key as they happen.",
          .details = watch_details),
+    VERB("sync", "PREFIX DIR", 2, 2, cli_run_sync, "Keep a directory with one file for each key.",
+         .details = sync_details),
+    VERB("render", "PREFIX", 1, 1, cli_run_render, "Keep one file, in a format or by a template.",
+         .details = render_details),
+    VERB("exec", "PREFIX... -- CMD", 1, INT_MAX, cli_run_exec,
+         "Run a command with keys as environment variables.", .details = exec_details),
     VERB("txn", "[FILE]", 0, 1, cli_run_txn, "Change several keys at once if conditions hold.",
          .details = txn_details),
     VERB("lock", "KEY [COMMAND]...", 1, INT_MAX, cli_run_lock,
