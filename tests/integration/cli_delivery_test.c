@@ -1,0 +1,377 @@
+/* tierkv sync, render and exec, as shell scripts use them. The tests share one cluster; the last ones replace it. */
+#include "lib/cluster.h"
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
+
+#include "tierkv/client.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TIERKV  "'" TIERKV_PATH "' -t 60s "
+#define TOKEN   "a-token-of-web-with-more-than-32-bytes"
+#define FILES_N 8
+
+static struct cluster *cluster;
+static struct tierkv_client *client;
+
+static void run(int status, const char *said, const char *script)
+{
+    struct process_result result = process_run_list(WAIT_MS_MAX, "/bin/sh", "-ec", script, NULL);
+    if (result.status != status ||
+        (strstr(result.output, said) == NULL && strstr(result.errors, said) == NULL)) {
+        fail_msg("%s: status %d: %s%s", script, result.status, result.output, result.errors);
+    }
+    process_result_free(&result);
+}
+
+/* Its messages go to a new file "log". */
+static pid_t start(const char *arguments)
+{
+    char script[1024];
+    snprintf(script, sizeof(script), "exec " TIERKV "--follow --settle 0 %s", arguments);
+    unlink("log");
+    return process_start((const char *[]){"/bin/sh", "-c", script, NULL}, "log");
+}
+
+static void stop(pid_t pid, int number, int status)
+{
+    assert_int_equal(kill(pid, number), 0);
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), status);
+}
+
+static bool has(const char *path, const char *part)
+{
+    char *text = whole_file_read(path, NULL);
+    const bool found = strstr(text, part) != NULL;
+    free(text);
+    return found;
+}
+
+static void expect(const char *path, const char *wanted)
+{
+    char *text = whole_file_read(path, NULL);
+    assert_string_equal(text, wanted);
+    free(text);
+}
+
+static void put(const char *key, const char *value)
+{
+    uint64_t revision;
+    assert_int_equal(tierkv_put(client, key, strlen(key), value, strlen(value), &revision), 0);
+}
+
+static void cluster_begin(size_t n_nodes)
+{
+    cluster = cluster_start(n_nodes, NULL);
+    setenv("TIERKV_ENDPOINTS", cluster_endpoints(cluster), 1);
+    const struct tierkv_client_options options = {.endpoints = cluster_endpoints(cluster),
+                                                  .timeout_ms = WAIT_MS_MAX};
+    assert_int_equal(tierkv_client_open(&options, &client), 0);
+}
+
+static void cluster_end(void)
+{
+    tierkv_client_close(client);
+    cluster_stop(cluster);
+}
+
+static void sync_switches_only_if_the_result_differs(void **state)
+{
+    put("s/db/host", "one");
+    put("s/db/port", "1");
+    put("sibling", "x");
+    run(0, "700\n600\n",
+        "mkdir s; for i in 1 2; do " TIERKV
+        "sync s s/ --reload 'cat s/db/host >>reloads'; done; stat -c %a s/ s/db/host");
+    expect("reloads", "one");
+    run(0, "750\n640\n", TIERKV "sync s s --mode 640; stat -c %a s/ s/db/port");
+    run(0, "", TIERKV "del s/db/port; " TIERKV "sync s s --mode 640; test ! -e s/db/port");
+    run(6, "not empty", "mkdir mine; echo kept >mine/file; " TIERKV "sync s mine");
+    expect("mine/file", "kept\n");
+    put("s/../../out", "x");
+    run(1, "cannot be a file", TIERKV "sync s s");
+    run(1, "--allow-empty", TIERKV "del --prefix s/; " TIERKV "sync s s");
+    expect("s/db/host", "one");
+    run(0, "", TIERKV "sync s s --allow-empty; test ! -e s/db");
+}
+
+static void round_put(unsigned round)
+{
+    char keys[FILES_N][16], value[16];
+    struct tierkv_operation operations[FILES_N];
+    snprintf(value, sizeof(value), "%u", round);
+    for (unsigned i = 0; i < FILES_N; i++) {
+        snprintf(keys[i], sizeof(keys[i]), "m/%u", i);
+        operations[i] = (struct tierkv_operation){
+            .key = keys[i], .key_len = strlen(keys[i]), .value = value, .value_len = strlen(value)};
+    }
+    assert_int_equal(tierkv_txn(client, NULL, 0, operations, FILES_N, NULL), 0);
+}
+
+/* The round in all files. 0: there is no tree, or it was replaced meanwhile. */
+static unsigned long round_read(void)
+{
+    char tree[128] = "", later[128] = "", path[160];
+    unsigned long rounds[FILES_N];
+    if (readlink("m", tree, sizeof(tree) - 1) < 0) {
+        return 0;
+    }
+    for (unsigned i = 0; i < FILES_N; i++) {
+        snprintf(path, sizeof(path), "%s/%u", tree, i);
+        char *text = whole_file_read(path, NULL);
+        rounds[i] = strtoul(text, NULL, 10);
+        free(text);
+    }
+    assert_true(readlink("m", later, sizeof(later) - 1) > 0);
+    if (strcmp(tree, later) != 0) {
+        return 0;
+    }
+    for (unsigned i = 0; i < FILES_N; i++) {
+        assert_true(rounds[i] != 0 && rounds[i] == rounds[0]);
+    }
+    return rounds[0];
+}
+
+static void readers_see_whole_revisions_under_steady_writes_and_kills(void **state)
+{
+    unsigned round = 1;
+    round_put(round);
+    for (int life = 0; life < 5; life++) {
+        const pid_t pid = start(life == 0 ? "sync m m --settle 300ms" : "sync m m");
+        for (int switches = 0; switches < 2; switches++) {
+            const unsigned before = round;
+            WAIT_UNTIL((round_put(++round), round_read() > before));
+        }
+        stop(pid, SIGKILL, 128 + SIGKILL);
+        assert_int_not_equal(round_read(), 0);
+    }
+    const unsigned long kept = round_read();
+    round_put(++round);
+    run(128 + SIGKILL, "", TIERKV "sync m m --check 'kill -9 $PPID'");
+    assert_int_equal(round_read(), kept);
+    run(128 + SIGKILL, "", TIERKV "sync m m --reload 'kill -9 $PPID'");
+    assert_int_equal(round_read(), round);
+    run(0, "made up for\n1\n",
+        TIERKV "sync m m --reload 'echo made up for'; ls .tierkv-trees.m | wc -l");
+}
+
+static void render_fills_templates_and_writes_formats(void **state)
+{
+    put("r/db/host", "{{x}}");
+    put("r/empty", "");
+    whole_file_write_text("in", "{{{ db/host }}}\r\n{{no:-a:-b}}|{{empty}}|{{empty:-c}}|{{:-{{}}");
+    run(0, "600", TIERKV "render r --to r --template in; stat -c %a r");
+    run(1, "in:2: there is no key for {{no}}",
+        "printf '\\n{{no}}' >in; " TIERKV "render r --to r --template in");
+    run(1, "in:1: {{ is not closed", "echo '{{a}' >in; " TIERKV "render r --to r --template in");
+    expect("r", "{{{x}}}\r\na:-b||c|{{");
+    run(0, "DB_HOST=", TIERKV "render r --to r --format env; cat r");
+    run(0, "\"host\"", TIERKV "render r --to r.json; cat r.json");
+    run(2, "either --template", TIERKV "render r --to r");
+    run(2, "regular file", "ln -s r link.env; " TIERKV "render r --to link.env");
+}
+
+static void a_follower_outlasts_bad_states_and_hooks(void **state)
+{
+    put("f/a", "good");
+    whole_file_write_text("in", "{{a:-none}}");
+    const pid_t pid = start("render f --to f --template in --check 'cd /; grep -q good "
+                            "$TIERKV_CANDIDATE' --reload 'cat ready f >loaded'");
+    WAIT_UNTIL(has("log", "--reload failed"));
+    whole_file_write_text("ready", "ready ");
+    WAIT_UNTIL(has("loaded", "ready good"));
+    run(6, "another tierkv", TIERKV "render f --to f --template in");
+    put("f/a", "bad");
+    WAIT_UNTIL(has("log", "--check failed"));
+    run(0, "", TIERKV "del f/a");
+    WAIT_UNTIL(has("log", "no key below"));
+    expect("f", "good");
+    put("f/a", "good again");
+    WAIT_UNTIL(has("loaded", "good again"));
+    stop(pid, SIGTERM, 0);
+    run(6, "--check was killed",
+        TIERKV "render f --to f --format env --command-timeout 50ms --check 'sleep 600; :'");
+    expect("f", "good again");
+}
+
+static void exec_sets_variables_and_refuses_unfit_ones(void **state)
+{
+    put("base/db/host", "low");
+    put("base/max-age", "$(false)");
+    put("top/DB_HOST", "high");
+    run(7, "high $(false) --help",
+        "DB_HOST=outer " TIERKV "exec base --check 'grep -q $DB_HOST $TIERKV_CANDIDATE' top -- sh "
+        "-c 'echo $DB_HOST $MAX_AGE $0; exit 7' --help");
+    run(127, "No such file", TIERKV "exec base --follow -- ./absent");
+    run(2, "-- COMMAND", TIERKV "exec base true");
+    run(1, "no key below \"typo/\"", TIERKV "exec base typo --follow -- true");
+    run(1, "collide", TIERKV "put top/db.host x; " TIERKV "exec top -- true");
+    run(1, "NUL", "printf 'a\\0b' | " TIERKV "put nul/a; " TIERKV "exec nul -- true");
+    put("code/ld/x", "1");
+    put("code/path", "/bin");
+    run(1, "LD_X", TIERKV "exec code --allow PATH -- true");
+    run(1, "PATH", TIERKV "exec code --allow LD_X -- true");
+    run(0, "/bin:1", TIERKV "exec code --allow LD_X --allow PATH -- sh -c 'echo $PATH:$LD_X'");
+}
+
+static void exec_restarts_or_signals_its_command(void **state)
+{
+    whole_file_write_text("service",
+                          "trap 'echo hup >>life' HUP; trap 'echo end >>life; exit 9' TERM\n"
+                          "(echo $A >>life; exec sleep 600) & while :; do wait; done\n");
+    put("e/a", "one");
+    pid_t pid = start("exec e -- sh service");
+    WAIT_UNTIL(has("life", "one"));
+    put("e/a", "one");
+    put("e/a", "two");
+    WAIT_UNTIL(has("life", "two"));
+    stop(pid, SIGTERM, 9);
+    pid = start("exec e --signal HUP -- sh service");
+    WAIT_UNTIL(has("life", "two\nend\ntwo"));
+    put("e/a", "three");
+    WAIT_UNTIL(has("life", "hup"));
+    stop(pid, SIGTERM, 9);
+    expect("life", "one\nend\ntwo\nend\ntwo\nhup\nend\n");
+
+    pid = start("exec e --command-timeout 50ms -- sh -c 'trap \"\" TERM; echo $A; exec sleep 600'");
+    WAIT_UNTIL(has("log", "three"));
+    put("e/a", "four");
+    WAIT_UNTIL(has("log", "four"));
+    stop(pid, SIGUSR1, 128 + SIGUSR1);
+}
+
+static void a_follower_leaves_a_hanging_node(void **state)
+{
+    const size_t leader = cluster_wait_leader(cluster), hanging = (leader + 1) % 3;
+    setenv("HANGING", cluster_address(cluster, hanging), 1);
+    setenv("WELL", cluster_address(cluster, leader), 1);
+    run(0, "", TIERKV "put h/a zero; " TIERKV "sync h h; " TIERKV "put h/a one");
+    const pid_t pid = start("sync h h -t 3s -e $HANGING,$WELL");
+    WAIT_UNTIL(has("h/a", "one"));
+    cluster_node_signal(cluster, hanging, SIGSTOP);
+    run(0, "", TIERKV "-e $WELL put h/a two");
+    WAIT_UNTIL(has("h/a", "two"));
+    stop(pid, SIGTERM, 0);
+    cluster_node_signal(cluster, hanging, SIGCONT);
+}
+
+static void the_cache_serves_without_a_cluster_and_never_leads_back(void **state)
+{
+    put("c/a", "first");
+    run(0, "600", TIERKV "sync c c --cache cache; cp cache early; stat -c %a cache");
+    put("c/a", "good\xff");
+    run(0, "", TIERKV "sync c c --cache cache");
+    put("c/a", "bad");
+    run(1, "--check failed", TIERKV "sync c c --cache cache --check false");
+    /* Beside this cache every node seems to lag. */
+    run(0, "older than the delivered",
+        "sed 's/\"revision\":/&999/' cache >ahead; " TIERKV "sync c c2 --cache ahead");
+    expect("c2/a", "good\xff");
+
+    cluster_kill(cluster);
+    run(0, "warning: using revision", TIERKV "exec c --cache cache -- printenv A >a");
+    expect("a", "good\xff\n");
+    run(3, "older than the delivered", TIERKV "sync c c --cache early");
+    run(3, "other prefixes", TIERKV "sync other c --cache cache");
+    run(3, "damaged", "head -c 70 cache >cut; " TIERKV "sync c c --cache cut");
+    expect("c/a", "good\xff");
+
+    cluster_end();
+    cluster_begin(1);
+    put("c/a", "new cluster");
+    run(0, "new cluster", TIERKV "sync c c --cache cache; cat c/a");
+}
+
+static void a_follower_goes_on_after_a_restore(void **state)
+{
+    put("b/a", "saved");
+    run(0, "", TIERKV "backup saved");
+    put("b/a", "lost");
+    const pid_t pid = start("sync b b");
+    WAIT_UNTIL(has("b/a", "lost"));
+    cluster_node_kill(cluster, 0);
+    temp_folder_remove(cluster_directory(cluster, 0));
+    cluster_node_flag(cluster, 0, "--restore=saved");
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(has("b/a", "saved"));
+    put("b/a", "later");
+    WAIT_UNTIL(has("b/a", "later"));
+    stop(pid, SIGTERM, 0);
+}
+
+static void a_follower_goes_on_when_the_history_has_dropped_its_revision(void **state)
+{
+    put("g/a", "old");
+    const pid_t pid =
+        start("sync g g --command-timeout 10m --reload 'until test -e go; do sleep 0.05; done'");
+    WAIT_UNTIL(has("g/a", "old"));
+    put("g/a", "new");
+    cluster_node_stop(cluster, 0);
+    cluster_node_flag(cluster, 0, "--history-bytes=0");
+    cluster_node_run(cluster, 0);
+    run(4, "410", TIERKV "watch g/a --after $(awk '{ print $2 }' .tierkv-stamp.g)");
+    whole_file_write_text("go", "");
+    WAIT_UNTIL(has("g/a", "new"));
+    stop(pid, SIGTERM, 0);
+}
+
+static void read_and_watch_suffice_and_a_refusal_bars_the_cache(void **state)
+{
+    run(0, "",
+        "t() { " TIERKV "\"$@\"; }; t role add web; t role grant web read,watch --prefix c/\n"
+        "t user add web --no-password --role web; echo " TOKEN
+        " | t user token web --secret-stdin\n"
+        "t user add boss --no-password; t user token boss >boss; t user grant boss root");
+    const pid_t pid = start("sync c web --cache web.cache --token " TOKEN);
+    WAIT_UNTIL(has("web/a", "new cluster"));
+    json_t *cache = json_load_file("web.cache", 0, NULL);
+    assert_non_null(cache);
+    run(0, json_string_value(json_object_get(cache, "cluster_id")),
+        TIERKV "--token-file boss status | grep cluster_id");
+    json_decref(cache);
+    run(0, "", TIERKV "--token-file boss put c/a secret");
+    WAIT_UNTIL(has("web/a", "secret"));
+    run(0, "", TIERKV "--token-file boss user revoke web web");
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 4);
+    run(4, "403", TIERKV "exec c --cache web.cache --token " TOKEN " -- true");
+    run(4, "401", TIERKV "exec c --cache web.cache -- true");
+}
+
+static int set_up(void **state)
+{
+    signal(SIGHUP, SIG_DFL); /* A shell cannot trap it under nohup */
+    temp_folder_make(temp_folder);
+    cluster_begin(3);
+    return chdir(temp_folder);
+}
+
+static int tear_down(void **state)
+{
+    cluster_end();
+    temp_folder_remove(temp_folder);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(sync_switches_only_if_the_result_differs),
+        cmocka_unit_test(readers_see_whole_revisions_under_steady_writes_and_kills),
+        cmocka_unit_test(render_fills_templates_and_writes_formats),
+        cmocka_unit_test(a_follower_outlasts_bad_states_and_hooks),
+        cmocka_unit_test(exec_sets_variables_and_refuses_unfit_ones),
+        cmocka_unit_test(exec_restarts_or_signals_its_command),
+        cmocka_unit_test(a_follower_leaves_a_hanging_node),
+        cmocka_unit_test(the_cache_serves_without_a_cluster_and_never_leads_back),
+        cmocka_unit_test(a_follower_goes_on_after_a_restore),
+        cmocka_unit_test(a_follower_goes_on_when_the_history_has_dropped_its_revision),
+        cmocka_unit_test(read_and_watch_suffice_and_a_refusal_bars_the_cache),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
