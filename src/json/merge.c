@@ -32,7 +32,8 @@ struct edits {
 static struct edit **edit_place(const struct edits *edits, const struct edit *parent,
                                 const char *name, size_t n)
 {
-    struct edit **place = &edits->table[XXH64(name, n, (uintptr_t)parent) % edits->capacity];
+    struct edit **place =
+        &edits->table[XXH3_64bits_withSeed(name, n, (uintptr_t)parent) % edits->capacity];
 
     while (*place != NULL &&
            ((*place)->parent != parent || body_range_bytes((*place)->decoded) != n ||

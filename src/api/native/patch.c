@@ -3,6 +3,7 @@
 
 #include "api/native/call.h"
 #include "api/native/value_answer.h"
+#include "front/key_turn.h"
 #include "http/respond.h"
 #include "kv/update.h"
 #include "json/merge.h"
@@ -12,6 +13,7 @@
 /* In the request's pool. */
 struct patching {
     struct runner runner; /* First */
+    struct key_turn *turn;
     struct kv_update update;
     struct body_range patch;
     struct body_error error; /* Of the last attempt that has failed */
@@ -51,6 +53,7 @@ static void patch_done(struct runner *runner)
     const struct body_error *error = &patching->error; /* A repetition may lack it */
     struct loop *loop = runner->loop;
 
+    key_turn_end(patching->turn);
     if (native_call_failed(runner, true)) {
         return;
     }
@@ -79,6 +82,11 @@ static void patch_done(struct runner *runner)
     }
 }
 
+static void turn_disposed(void *turn)
+{
+    key_turn_end(turn);
+}
+
 void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change,
                   struct kv_bytes key)
 {
@@ -99,6 +107,7 @@ void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change
                                               .edit = patch_edit};
         patching->runner.call.peeks = change->query.dry_run;
         kv_update(&patching->runner.call, &patching->update);
-        runner_run(&patching->runner);
+        patching->turn = h2o_mem_alloc_shared(&req->pool, sizeof(*patching->turn), turn_disposed);
+        key_turn_await(patching->turn, &patching->runner, key);
     }
 }
