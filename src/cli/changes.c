@@ -16,6 +16,21 @@ void changes_close(struct changes *changes)
     changes->n = changes->n_conditions = changes->bytes = 0;
 }
 
+int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
+                 size_t n)
+{
+    const char *place = strstr(tierkv_client_error_text(cli->client), "then[");
+    const size_t i = place != NULL ? strtoul(place + strlen("then["), NULL, 10) : n;
+    const int code = cli_report(cli, status);
+    if (i < n) {
+        fprintf(stderr, "tierkv: that is the key %.*s\n", (int)operations[i].key_len,
+                (const char *)operations[i].key);
+    } else if (status == TIERKV_CHANGED) {
+        fputs("tierkv: another client has changed one of the keys meanwhile; try again\n", stderr);
+    }
+    return code;
+}
+
 int changes_finish(struct changes *changes)
 {
     if (changes->n == 0) {
@@ -24,12 +39,10 @@ int changes_finish(struct changes *changes)
     int status = tierkv_txn(changes->cli->client, changes->conditions, changes->n_conditions,
                             changes->operations, changes->n, &changes->revision);
     changes->total += status == 0 ? changes->n : 0;
+    const int code =
+        status == 0 ? CLI_OK : changes_fail(changes->cli, status, changes->operations, changes->n);
     changes_close(changes);
-    if (status == 0) {
-        return CLI_OK;
-    }
-    int code = cli_report(changes->cli, status);
-    if (changes->total > 0) {
+    if (code != CLI_OK && changes->total > 0) {
         fprintf(stderr, "tierkv: %zu keys were changed before that\n", changes->total);
     }
     return code;
@@ -109,4 +122,17 @@ int changes_add(struct changes *changes, const struct tierkv_operation *operatio
                                       .number = *present};
     }
     return CLI_OK;
+}
+
+int changes_report(const struct changes *changes)
+{
+    if (changes->cli->json) {
+        printf("{\"keys\":%zu,\"revision\":%" PRIu64 "}\n", changes->total, changes->revision);
+    } else if (changes->total > 0) {
+        printf("%zu key%s, revision %" PRIu64 "\n", changes->total, changes->total == 1 ? "" : "s",
+               changes->revision);
+    } else {
+        puts("0 keys");
+    }
+    return cli_print_finish();
 }

@@ -1,4 +1,5 @@
 /* tierkv list and tierkv export: keys in order. */
+#include "cli/files/export.h"
 #include "cli/options.h"
 #include "cli/rows.h"
 
@@ -145,6 +146,9 @@ int cli_run_list(struct cli *cli, char **arguments, int n)
 
 int cli_run_export(struct cli *cli, char **arguments, int n)
 {
+    if (cli->format != NULL || cli->to != NULL) {
+        return export_files(cli, n > 0 ? arguments[0] : "");
+    }
     cli->json = true;
     return list_print(cli, arguments, n, true);
 }

@@ -23,6 +23,7 @@ enum kind {
     KIND_TTL,    /* The same: at most a year */
     KIND_WAIT,   /* The same: at most a day. 0 becomes a millisecond, since 0 means no limit */
     KIND_ITEM,   /* One more of `items` */
+    KIND_FORMAT, /* const char *, which format_named() knows */
     KIND_LEVEL,
     KIND_STALE,
     KIND_OUTPUT,
@@ -123,7 +124,7 @@ static const struct cli_option options[] = {
      "For remove and demote: go on even if the cluster loses its majority. For replace: go on even "
      "if the old member is alive."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "import",
-     "Delete keys even if the source shows none at all."},
+     "Delete keys even if the source shows none at all. For a file: let --delete cover all keys."},
     {"folder", 0, "FOLDER", KIND_TEXT, AT(folder), "certificates",
      "Where the authority and all certificates are; else ./certificates."},
     {"days", 0, "N", KIND_NUMBER, AT(days), "certificates",
@@ -147,7 +148,7 @@ static const struct cli_option options[] = {
     {"service-prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All services whose names begin so."},
     {"into", 0, "PREFIX", KIND_TEXT, AT(into), "import diff",
      "The names of the file or directory lie below PREFIX."},
-    {"format", 0, "FORMAT", KIND_TEXT, AT(format), "import diff export render",
+    {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",
      FORMAT_NAMES ". Default: by the name of the file."},
     {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import",
      "Print what would change, and write nothing."},
@@ -274,6 +275,9 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
         }
         cli->items[cli->n_items++] = (struct cli_item){option->name, text != NULL ? text : ""};
         return 0;
+    case KIND_FORMAT:
+        *(const char **)to = text;
+        return format_named(text) != NULL ? 0 : value_error(option, FORMAT_NAMES, text);
     case KIND_LEVEL:
         return level_read(text, to) ? 0 : value_error(option, "default, consistent or stale", text);
     case KIND_STALE:

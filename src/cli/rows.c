@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,7 +29,6 @@ void rows_close(struct rows *rows)
 {
     tierkv_rows_free(rows->page);
     free(rows->next);
-    free(rows->prefix);
 }
 
 static int page_next(struct rows *rows)
@@ -74,16 +74,22 @@ int row_compare(const struct tierkv_row *a, const struct tierkv_row *b)
     return key_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
-/* ---- Exported files ---- */
-
-static int by_key(const void *a, const void *b)
+bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags)
 {
-    return row_compare(a, b);
+    return a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0 &&
+           (!with_flags || a->flags == b->flags);
 }
 
-static int file_fail(const char *path, const char *what)
+/* ---- Files ---- */
+
+int cli_file_fail(const char *path, const char *format, ...)
 {
-    fprintf(stderr, "tierkv: %s: %s\n", strcmp(path, "-") == 0 ? "standard input" : path, what);
+    va_list arguments;
+    fprintf(stderr, "tierkv: %s: ", strcmp(path, "-") == 0 ? "standard input" : path);
+    va_start(arguments, format);
+    vfprintf(stderr, format, arguments);
+    va_end(arguments);
+    fputc('\n', stderr);
     return CLI_FAILED;
 }
 
@@ -94,7 +100,7 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
     char *text = malloc(capacity + 1);
     if (in == NULL) {
         free(text);
-        return file_fail(path, strerror(errno));
+        return cli_file_fail(path, "%s", strerror(errno));
     }
     while (text != NULL) {
         n += fread(text + n, 1, capacity - n, in);
@@ -114,13 +120,11 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
     }
     if (text == NULL || cause != 0) {
         free(text);
-        return file_fail(path, strerror(text == NULL ? ENOMEM : cause));
+        return cli_file_fail(path, "%s", strerror(text == NULL ? ENOMEM : cause));
     }
     if (n > bytes_max) {
-        char what[64];
-        snprintf(what, sizeof(what), "has more than %zu bytes", bytes_max);
         free(text);
-        (void)file_fail(path, what);
+        (void)cli_file_fail(path, "has more than %zu bytes", bytes_max);
         return CLI_REFUSED;
     }
     text[n] = '\0';
@@ -129,77 +133,25 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
     return CLI_OK;
 }
 
-/* Says where the text is no JSON, or how it is encoded. */
-static int json_fail(const char *path, const char *text, size_t n)
-{
-    char what[sizeof(((json_error_t *)NULL)->text) + 64];
-    json_error_t error;
-    json_t *root = json_loadb(text, n, JSON_ALLOW_NUL, &error);
-    json_decref(root);
-    if (n > 1 && (text[0] == '\0' || text[1] == '\0' || (text[0] & 0xfe) == 0xfe)) {
-        return file_fail(path, "is UTF-16: save it as UTF-8");
-    }
-    snprintf(what, sizeof(what), "is not JSON: line %d, column %d: %s", error.line, error.column,
-             error.text);
-    return file_fail(path, what);
-}
-
-/* Takes the rows of a document. Returns what is wrong with it, or NULL. */
-static const char *document_read(struct rows *rows, const json_t *root)
-{
-    const json_t *keys = json_object_get(root, "keys"), *one;
-    struct tierkv_row beginning = {0};
-    size_t i;
-
-    if (!json_is_array(keys)) {
-        return "is not a file of tierkv export: it has no list of keys";
-    }
-    rows->page->rows = calloc(json_array_size(keys) + 1, sizeof(*rows->page->rows));
-    if (rows->page->rows == NULL) {
-        return strerror(ENOMEM);
-    }
-    json_array_foreach(keys, i, one)
-    {
-        struct tierkv_row *row = &rows->page->rows[rows->page->n++];
-        if (row_read(one, row) != 0 || row->key_len == 0 || row->value == NULL) {
-            return "a member of \"keys\" has no key or no value, or one that is not base64";
-        }
-    }
-    qsort(rows->page->rows, rows->page->n, sizeof(*rows->page->rows), by_key);
-    const json_t *prefix = json_object_get(root, "prefix");
-    if (prefix != NULL && row_read(prefix, &beginning) == 0) {
-        rows->prefix = beginning.key;
-        rows->prefix_len = beginning.key_len;
-        beginning.key = NULL;
-    }
-    row_close(&beginning);
-    return NULL;
-}
-
-int rows_open_file(struct rows *rows, struct cli *cli, const char *path)
-{
-    char *text = NULL;
-    size_t n = 0;
-    *rows = (struct rows){.cli = cli, .page = calloc(1, sizeof(*rows->page))};
-    int code = rows->page != NULL ? cli_file_read(path, SIZE_MAX, &text, &n)
-                                  : file_fail(path, strerror(ENOMEM));
-    if (code != CLI_OK) {
-        return code;
-    }
-    size_t mark = n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* Of an editor */
-    json_t *root = row_json_load(text + mark, n - mark);
-    code = root != NULL ? CLI_OK : json_fail(path, text + mark, n - mark);
-    free(text);
-    if (code != CLI_OK) {
-        return code;
-    }
-    const char *wrong = document_read(rows, root);
-    rows->revision = row_number(root, "revision");
-    json_decref(root);
-    return wrong == NULL ? CLI_OK : file_fail(path, wrong);
-}
-
 /* ---- Printing ---- */
+
+static void side_print(char sign, const struct tierkv_row *row)
+{
+    if (row == NULL) {
+        return;
+    }
+    printf("%c ", sign);
+    cli_print_line(row->key, row->key_len, SIZE_MAX);
+    putchar('\t');
+    cli_print_line(row->value, row->value_len, SIZE_MAX);
+    putchar('\n');
+}
+
+void row_difference_print(const struct tierkv_row *before, const struct tierkv_row *after)
+{
+    side_print('-', before);
+    side_print('+', after);
+}
 
 static void number_print(FILE *out, const char *name, uint64_t number)
 {

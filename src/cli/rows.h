@@ -1,4 +1,4 @@
-/* Sequences of keys in order: from the cluster, page by page, or from an exported file. */
+/* Sequences of keys in order, from the cluster, page by page. */
 #ifndef TIERKV_CLI_ROWS_H
 #define TIERKV_CLI_ROWS_H
 
@@ -19,18 +19,12 @@ struct rows {
      * are left out */
     void (*beginning)(void *context, const char *text);
     void *context;
-
-    char *prefix; /* Of an exported file: which keys it has. Followed by a NUL */
-    size_t prefix_len;
 };
 
 /* Keys of the cluster that begin with the prefix, as they were at that revision; 0: as they are. No I/O
  * yet. The reading is a peek, unless the caller changes the options. */
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision);
-/* Reads a file that `tierkv export` has written; "-": standard input. An exit code. Call rows_close in
- * any case. */
-int rows_open_file(struct rows *rows, struct cli *cli, const char *path);
 void rows_close(struct rows *rows);
 
 /* *ret_row is valid until the next call; NULL: there are no more. An exit code; failures are reported. */
@@ -39,10 +33,16 @@ int rows_next(struct rows *rows, const struct tierkv_row **ret_row);
 /* Reads a file; "-": standard input. *ret_text comes from malloc, with a NUL behind it. An exit code:
  * CLI_REFUSED if there are more bytes than `bytes_max`. */
 int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n);
+/* Says what is wrong with a file. Returns CLI_FAILED. */
+int cli_file_fail(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* By the order of keys: less than 0, 0 or more than 0. */
 int row_compare(const struct tierkv_row *a, const struct tierkv_row *b);
+/* Whether they have the same value. */
+bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags);
 
+/* Prints a line with - and one with +. Either row may be NULL. */
+void row_difference_print(const struct tierkv_row *before, const struct tierkv_row *after);
 /* Prints a row as a JSON object, with `type` before all else if it is not NULL. False: out of memory. */
 bool row_print(FILE *out, const struct tierkv_row *row, const char *type);
 

@@ -142,8 +142,18 @@ static const char rollback_details[] =
     "in the meantime. More than 1000 keys are changed in several steps.\n";
 
 static const char import_details[] =
-    "FILE is one that tierkv export has written; - reads standard input. Other keys stay as they\n"
-    "are. Revisions and leases are not restored: for that see tierkv backup.\n"
+    "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined by "
+    "/.\n"
+    "In a directory each file is one value; dot files and links are skipped. What differs is "
+    "written\n"
+    "in one transaction. Other keys stay, unless you add --delete.\n"
+    "\n"
+    "  tierkv import config/ --into shop/ --delete --dry-run\n"
+    "\n"
+    "Without --format, the output of tierkv export, consul kv export and etcdctl get -w json is\n"
+    "recognized. Revisions and leases are not restored: for that see tierkv backup. For a file of\n"
+    "tierkv export, --into replaces its prefix. Without options all its keys are written, in "
+    "steps.\n"
     "\n"
     "Keys of a running etcd or Consul are copied as they are at one moment. With --follow each\n"
     "later change is copied, too. You can interrupt the import and repeat it at any time: it\n"
@@ -164,9 +174,11 @@ static const char import_details[] =
     "CONSUL_HTTP_TOKEN and CONSUL_HTTP_TOKEN_FILE.\n";
 
 static const char diff_details[] =
-    "Compares the keys with a file of tierkv export. Lines with - stand in the file, lines with +\n"
-    "are in the cluster. With --revision it compares with an earlier revision instead, and the\n"
-    "argument is a prefix. The exit code is 1 if something differs.\n";
+    "Compares the keys with a file or directory that import takes. Lines with - stand in the "
+    "file,\n"
+    "lines with + are in the cluster. With --revision it compares with an earlier revision "
+    "instead,\n"
+    "and the argument is a prefix. The exit code is 1 if something differs.\n";
 
 static const char backup_details[] =
     "The file has all keys at one revision: all writes that were acknowledged before the\n"
@@ -278,8 +290,9 @@ const struct cli_verb cli_verbs[] = {
     VERB("history", "KEY", 1, 1, cli_run_history, "Print the versions of a key, the newest first."),
     VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Set a key to the value that it had.",
          .details = rollback_details),
-    VERB("export", "[PREFIX]", 0, 1, cli_run_export, "Print keys as JSON, for import and diff."),
-    VERB("import", "[FILE]", 0, 1, cli_run_import, "Copy keys from a file, etcd or Consul.",
+    VERB("export", "[PREFIX]", 0, 1, cli_run_export,
+         "Print keys or write them to files, for import and diff."),
+    VERB("import", "[FILE|DIR]", 0, 1, cli_run_import, "Copy keys from files, etcd or Consul.",
          .details = import_details),
     VERB("diff", "[FILE|PREFIX]", 0, 1, cli_run_diff,
          "Compare the keys with a file or an earlier revision.", .details = diff_details),

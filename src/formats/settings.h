@@ -9,8 +9,7 @@
 struct setting {
     char *name, *value; /* Any bytes, each followed by a NUL */
     size_t name_len, value_len;
-    size_t line;    /* In its file, from 1 on; 0: none */
-    uint64_t flags; /* Only dumps have them */
+    size_t line; /* In its file, from 1 on; 0: none */
 };
 
 /* Begins as zeros. */

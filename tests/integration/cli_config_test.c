@@ -349,7 +349,7 @@ static void files_of_other_editors_are_imported_or_explained(void **state)
     EXPECT("1 key, ", 0, "\xef\xbb\xbf{\"keys\":[\r\n{\"key\":\"bom\",\"value\":\"1\"}]}\r\n",
            "import", "-");
     EXPECT("1", 0, "", "get", "bom");
-    expect_error(wide, sizeof(wide) - 1, "is UTF-16");
+    expect_error(wide, sizeof(wide) - 1, "has no keys");
     expect_error(cut, sizeof(cut) - 1, "line 2");
 }
 

@@ -1,0 +1,96 @@
+/* See export.h. */
+#include "cli/files/export.h"
+
+#include "cli/files/tree.h"
+#include "cli/options.h"
+#include "cli/rows.h"
+#include "formats/formats.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define FILE_MODE 0600
+
+static int settings_fetch(struct cli *cli, const char *folder, struct settings *settings)
+{
+    const size_t n = strlen(folder);
+    const struct tierkv_row *row = NULL;
+    struct rows rows;
+    rows_open(&rows, cli, folder, n, cli->revision);
+    int code = rows_next(&rows, &row);
+    while (code == CLI_OK && row != NULL) {
+        const bool marks_folder =
+            row->value_len == 0 && row->key[row->key_len - 1] == '/'; /* In Consul */
+        code = marks_folder || settings_add(settings, row->key + n, row->key_len - n, row->value,
+                                            row->value_len) != NULL
+                   ? rows_next(&rows, &row)
+                   : cli_no_memory();
+    }
+    rows_close(&rows);
+    return code;
+}
+
+static int text_print(const struct format *format, const struct settings *settings)
+{
+    struct format_error error;
+    char *text = NULL;
+    size_t n = 0;
+    if (!format_write(format, settings, &text, &n, &error)) {
+        fprintf(stderr, "tierkv: %s\n", error.message);
+        return CLI_FAILED;
+    }
+    const int code = cli_print_bytes(text, n);
+    free(text);
+    return code;
+}
+
+/* It may have dot files, such as .git. */
+static int directory_prepare(const char *path)
+{
+    DIR *directory =
+        mkdir(path, tree_folder_mode(FILE_MODE)) == 0 || errno == EEXIST ? opendir(path) : NULL;
+    if (directory == NULL) {
+        return cli_report_errno(path);
+    }
+    bool is_empty = true;
+    for (const struct dirent *entry; is_empty && (entry = readdir(directory)) != NULL;) {
+        is_empty = entry->d_name[0] == '.';
+    }
+    closedir(directory);
+    return is_empty ? CLI_OK
+                    : cli_file_fail(path, "is not empty; tierkv sync keeps a directory current");
+}
+
+static int directory_write(const char *path, const struct settings *settings)
+{
+    int code = tree_check(settings);
+    for (size_t i = 0; i < settings->n && code == CLI_OK; i++) {
+        const char *name = settings->list[i].name;
+        if (name[0] == '.' || strstr(name, "/.") != NULL) {
+            code = cli_file_fail(path, "\"%s\" would be a dot file, which import skips", name);
+        }
+    }
+    code = code == CLI_OK ? directory_prepare(path) : code;
+    return code == CLI_OK ? tree_write(path, settings, FILE_MODE) : code;
+}
+
+int export_files(struct cli *cli, const char *prefix)
+{
+    if (cli->format != NULL && cli->to != NULL) {
+        return cli_usage_error("--format prints one file and --to fills a directory: choose one",
+                               "");
+    }
+    struct settings settings = {0};
+    char *folder = cli_folder(prefix);
+    int code = folder != NULL ? settings_fetch(cli, folder, &settings) : cli_no_memory();
+    if (code == CLI_OK) {
+        code = cli->to != NULL ? directory_write(cli->to, &settings)
+                               : text_print(format_named(cli->format), &settings);
+    }
+    settings_free(&settings);
+    free(folder);
+    return code;
+}

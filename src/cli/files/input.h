@@ -1,0 +1,28 @@
+/* What import and diff read: a configuration file, a directory tree, or a dump of TierKV, Consul or etcd. */
+#ifndef TIERKV_CLI_FILES_INPUT_H
+#define TIERKV_CLI_FILES_INPUT_H
+
+#include "cli/rows.h"
+
+struct input {
+    struct tierkv_row *rows; /* By key, which includes --into */
+    size_t n;
+    char *prefix; /* It stands for all keys that begin so. NULL: only for those that it names */
+    size_t prefix_len;
+    bool is_export; /* Of tierkv export */
+    bool has_flags;
+};
+
+/* Follows --into and --format. "-" is standard input. An exit code; failures are reported. Call input_free() in
+ * any case. */
+int input_read(const struct cli *cli, const char *path, struct input *input);
+void input_free(struct input *input);
+
+/* Gets a key that differs. One of the two is NULL if the key is absent there. Returns an exit code. */
+typedef int input_differs(void *context, const struct tierkv_row *own,
+                          const struct tierkv_row *stored);
+/* Compares with the cluster. */
+int input_compare(struct cli *cli, const struct input *input, input_differs *differs,
+                  void *context);
+
+#endif
