@@ -322,6 +322,7 @@ const struct cli_verb cli_verbs[] = {
          .details = login_details, .is_local = true),
     VERB("whoami", "", 0, 0, cli_run_whoami, "Print who this client is, and its roles."),
     {.name = "complete",
+     .arguments = "",
      .n_least = 3,
      .n_most = INT_MAX,
      .run = cli_run_complete,
