@@ -161,7 +161,8 @@ static int word_complete(struct cli *cli, char **words, int at, const struct pla
         members_print(cli, place);
     } else if (verb->actions != NULL) {
         action_complete(cli, verb, words + first, at - first, place);
-    } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]")) {
+    } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]") ||
+               begins(verb->arguments, "PREFIX")) {
         keys_print(cli, place);
     }
     return cli_print_finish();
