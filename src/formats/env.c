@@ -122,8 +122,9 @@ static bool assignment_read(struct cursor *cursor, struct text *name, struct tex
             "expected NAME=value, with a name of ASCII letters, digits and _ . - / :");
     }
     cursor_skip(cursor, BLANKS);
-    return *cursor->at == '\'' || *cursor->at == '"' ? quoted_read(cursor, value)
-                                                     : bare_read(cursor, value);
+    return *cursor->at == '\'' || *cursor->at == '"'
+               ? quoted_read(cursor, value)
+               : cursor_check_debris(cursor) && bare_read(cursor, value);
 }
 
 bool syntax_read_env(struct cursor *cursor, struct settings *settings)

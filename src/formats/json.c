@@ -8,7 +8,8 @@
 
 static bool expected(const struct cursor *cursor, const char *what)
 {
-    return syntax_fail(cursor->error, cursor->line, "expected %s%s", what,
+    return cursor_check_debris(cursor) &&
+           syntax_fail(cursor->error, cursor->line, "expected %s%s", what,
                        *cursor->at == '\0'                 ? ", but the file ends"
                        : strncmp(cursor->at, "/*", 2) == 0 ? ", but a comment is never closed"
                                                            : "");

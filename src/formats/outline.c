@@ -160,8 +160,9 @@ void outline_to_json(const struct outline_node *node, struct text *out)
         json_put_stringn(out, NULL, node->text, node->text_len);
     } else if (node->kind == OUTLINE_LITERAL) {
         json_put_raw(out, NULL, node->text, node->text_len);
-    } else if (node->kind == OUTLINE_NULL) {
-        json_put_raw(out, NULL, "null", 4);
+    } else if (node->kind == OUTLINE_WORD) {
+        const char *literal = *node->text == 'T' ? "true" : *node->text == 'F' ? "false" : "null";
+        json_put_raw(out, NULL, literal, strlen(literal));
     } else {
         json_put_raw(out, NULL, node->kind == OUTLINE_ARRAY ? "[" : "{", 1);
         for (size_t i = 0; i < node->n_members; i++) {

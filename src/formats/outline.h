@@ -7,8 +7,8 @@
 
 #define OUTLINE_DEPTH_MAX 128
 
-/* A literal is a number, true, false or null as JSON writes them. OUTLINE_NULL is another spelling of null. */
-enum outline_kind { OUTLINE_STRING, OUTLINE_LITERAL, OUTLINE_NULL, OUTLINE_ARRAY, OUTLINE_OBJECT };
+/* A literal is a number, true, false or null as JSON writes them. A word is another spelling, as True or ~. */
+enum outline_kind { OUTLINE_STRING, OUTLINE_LITERAL, OUTLINE_WORD, OUTLINE_ARRAY, OUTLINE_OBJECT };
 
 struct outline_member {
     const struct outline_node *name; /* NULL in an array */

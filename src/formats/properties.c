@@ -46,7 +46,7 @@ static bool property_read(struct cursor *cursor, struct text *name, struct text 
     if (cursor_take(cursor, "=") || cursor_take(cursor, ":")) {
         blanks_skip(cursor);
     }
-    return part_read(cursor, "\\\n", value);
+    return cursor_check_debris(cursor) && part_read(cursor, "\\\n", value);
 }
 
 bool syntax_read_properties(struct cursor *cursor, struct settings *settings)
@@ -68,7 +68,7 @@ bool syntax_read_properties(struct cursor *cursor, struct settings *settings)
     return ok;
 }
 
-/* A last blank is written as a code, so that no editor trims it. */
+/* A last blank is written as a code, so that no editor trims it. A first ` or < could pass for debris. */
 static void part_write(struct text *out, const char *bytes, size_t n, const char *special)
 {
     for (const char *at = bytes; at < bytes + n;) {
@@ -78,7 +78,7 @@ static void part_write(struct text *out, const char *bytes, size_t n, const char
             unicode_escape(out, c);
             continue;
         }
-        if (strchr(special, *begin) != NULL || (c == ' ' && begin == bytes)) {
+        if (strchr(special, *begin) != NULL || (begin == bytes && strchr(" `<", *begin) != NULL)) {
             text_add(out, "\\", 1);
         }
         text_add(out, begin, 1);

@@ -101,6 +101,24 @@ void cursor_until(struct cursor *cursor, const char *stops, struct text *out)
     cursor_advance(cursor, n);
 }
 
+bool cursor_check_debris(const struct cursor *cursor)
+{
+    static const struct {
+        const char *begin, *cause;
+    } debris[] = {
+        {SYNTAX_NBSP, "a no-break space (U+00A0); replace it with a plain space"},
+        {"```", "a Markdown code fence; remove it"},
+        {"<<<<<<< ", "an unresolved merge conflict"},
+    };
+
+    for (size_t i = 0; i < sizeof(debris) / sizeof(*debris); i++) {
+        if (strncmp(cursor->at, debris[i].begin, strlen(debris[i].begin)) == 0) {
+            return syntax_fail(cursor->error, cursor->line, "found %s", debris[i].cause);
+        }
+    }
+    return true;
+}
+
 bool cursor_check_line(const struct cursor *cursor)
 {
     const char *line = cursor->at;
@@ -110,8 +128,7 @@ bool cursor_check_line(const struct cursor *cursor)
             cursor->error, cursor->line,
             "this is a [section] of INI or TOML; such files are stored as whole values");
     }
-    if (strncmp(line, "<<<<<<< ", 8) == 0) {
-        return syntax_fail(cursor->error, cursor->line, "this is an unresolved merge conflict");
-    }
-    return true;
+    struct cursor name_end = *cursor;
+    cursor_until(&name_end, "=: \t\n\xc2", NULL);
+    return cursor_check_debris(cursor) && cursor_check_debris(&name_end);
 }

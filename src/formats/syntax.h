@@ -7,6 +7,7 @@
 
 #define SYNTAX_DIGITS  "0123456789"
 #define SYNTAX_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define SYNTAX_NBSP    "\xc2\xa0"
 #define SYNTAX_BOM     "\xef\xbb\xbf"
 
 /* A place in a string of UTF-8 whose lines end with \n. */
@@ -46,7 +47,9 @@ void cursor_skip(struct cursor *cursor, const char *characters);
 bool cursor_take(struct cursor *cursor, const char *word);
 /* Moves to the first of `stops`, or to the end. Appends the bytes before it to `out`, unless that is NULL. */
 void cursor_until(struct cursor *cursor, const char *stops, struct text *out);
-/* Fails at a line that belongs in no file of assignments: a [section], or a merge conflict. */
+/* Fails at what pasting or merging leaves behind. Call it where a name or an unquoted value begins. */
+bool cursor_check_debris(const struct cursor *cursor);
+/* Also fails at a [section], and at a no-break space after the name. Call it where an assignment begins. */
 bool cursor_check_line(const struct cursor *cursor);
 
 #endif

@@ -37,6 +37,9 @@ static bool parser_fail(const struct reader *reader)
     while (place.line <= parser->problem_mark.line && *place.at != '\0') {
         cursor_advance(&place, 1);
     }
+    if (!cursor_check_debris(&place)) {
+        return false;
+    }
     if (place.at[strspn(place.at, " ")] == '\t') {
         return syntax_fail(place.error, place.line,
                            "YAML allows no tab in indentation; use spaces");
@@ -124,16 +127,33 @@ static bool is_marked_as_string(const yaml_event_t *scalar)
                        : scalar->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
 }
 
+static enum outline_kind plain_kind(const char *text, size_t n)
+{
+    static const char *const words[] = {"", "~", "Null", "NULL", "True", "TRUE", "False", "FALSE"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
+        if (strcmp(text, words[i]) == 0) {
+            return OUTLINE_WORD;
+        }
+    }
+    return outline_literal_length(text) == n ? OUTLINE_LITERAL : OUTLINE_STRING;
+}
+
 static const struct outline_node *scalar_read(const struct reader *reader)
 {
     const char *text = (const char *)reader->event.data.scalar.value;
     const size_t n = reader->event.data.scalar.length;
-    const enum outline_kind kind = is_marked_as_string(&reader->event) ? OUTLINE_STRING
-                                   : n == 0 || strcmp(text, "~") == 0  ? OUTLINE_NULL
-                                   : outline_literal_length(text) == n ? OUTLINE_LITERAL
-                                                                       : OUTLINE_STRING;
 
-    return outline_node_new(reader->outline, kind, text, n);
+    if (is_marked_as_string(&reader->event)) {
+        return outline_node_new(reader->outline, OUTLINE_STRING, text, n);
+    }
+    /* A no-break space in the indentation, or after a colon or dash, silently changes the structure. */
+    const char *colon = strstr(text, ":" SYNTAX_NBSP);
+    struct cursor place = *reader->cursor;
+    place.at = colon != NULL ? colon + 1 : text + (*text == '-');
+    return cursor_check_debris(&place)
+               ? outline_node_new(reader->outline, plain_kind(text, n), text, n)
+               : NULL;
 }
 
 static bool merge(const struct reader *reader, struct outline_node *object,
@@ -246,7 +266,7 @@ static const struct outline_node *stream_read(struct reader *reader)
         if (node == NULL) {
             break;
         }
-        if (node->kind == OUTLINE_NULL) {
+        if (node->kind == OUTLINE_WORD && node->text_len == 0) {
             continue;
         }
         if (root != NULL) {

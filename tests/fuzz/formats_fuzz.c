@@ -1,0 +1,65 @@
+/* Any bytes go to all four readers, and are also cut at each | into names and values. Every writer either refuses
+ * the resulting settings, or writes a file that reads back as the same settings. */
+#include "formats/formats.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FORMATS      4
+#define SETTINGS_MAX 4096 /* More come only from aliases, and would slow the search */
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static const char *const names[FORMATS] = {"env", "properties", "json", "yaml"};
+
+static void round_trip(const struct settings *settings)
+{
+    for (size_t f = 0; f < FORMATS && settings->n <= SETTINGS_MAX; f++) {
+        struct format_error error;
+        struct settings again;
+        char *text;
+        size_t n;
+        if (!format_write(format_named(names[f]), settings, &text, &n, &error)) {
+            assert(strstr(error.message, "cannot write the key") != NULL);
+            continue;
+        }
+        const bool is_read = format_read(format_named(names[f]), text, n, &again, &error);
+        assert(is_read && again.n == settings->n);
+        for (size_t i = 0; i < again.n; i++) {
+            const struct setting *a = &settings->list[i], *b = &again.list[i];
+            assert(a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0);
+            assert(a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0);
+        }
+        settings_free(&again);
+        free(text);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct settings settings = {0};
+
+    for (size_t f = 0; f < FORMATS; f++) {
+        struct format_error error;
+        if (format_read(format_named(names[f]), (const char *)data, size, &settings, &error)) {
+            round_trip(&settings);
+            settings_free(&settings);
+        } else {
+            assert(error.line > 0 && error.message[0] != '\0');
+        }
+    }
+    for (size_t i = 0, name = 0, value = 0; i < size; i++) {
+        if (data[i] == '|' && value <= name) {
+            value = i + 1;
+        } else if (data[i] == '|') {
+            settings_add(&settings, data + name, value - 1 - name, data + value, i - value);
+            name = i + 1;
+        }
+    }
+    if (settings_sort(&settings) == NULL) {
+        round_trip(&settings);
+    }
+    settings_free(&settings);
+    return 0;
+}
