@@ -66,6 +66,11 @@ add_custom_command(OUTPUT console_files.c DEPENDS ${own_files} ${library_files} 
 target_sources(tierkv_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_files.c)
 
 tierkv_module(api tierkv_console tierkv_monitor tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
+set(description ${PROJECT_SOURCE_DIR}/docs/openapi.json)
+add_custom_command(OUTPUT openapi_json.c DEPENDS ${description} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM
+                   COMMAND ${CMAKE_COMMAND} -DINPUT=${description} -DNAME=openapi_json -DOUTPUT=openapi_json.c
+                           -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake)
+target_sources(tierkv_api PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/openapi_json.c)
 tierkv_module(node tierkv_dns tierkv_storage tierkv_backup tierkv_base tierkv_replica tierkv_client PkgConfig::TIERKV_JANSSON)
 
 set(allocator)

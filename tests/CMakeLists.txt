@@ -332,11 +332,12 @@ if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
   endforeach()
 endif()
 
-# docs/configuration.md and its examples, with a real nginx.
+# docs/configuration.md and its examples, with a real nginx; docs/openapi.json.
 if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
   add_test(NAME clients/guide
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guide/run $<TARGET_FILE:tierkv> $<TARGET_FILE:tierkvd>)
-  set_tests_properties(clients/guide PROPERTIES LABELS clients TIMEOUT ${time_max_s})
+  add_test(NAME clients/openapi COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/openapi/run $<TARGET_FILE:tierkvd>)
+  set_tests_properties(clients/guide clients/openapi PROPERTIES LABELS clients TIMEOUT ${time_max_s})
 endif()
 
 # The console and the page of `tierbench --report`, in Chromium.

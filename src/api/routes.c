@@ -17,6 +17,7 @@
 #include "api/ops/backup.h"
 #include "api/ops/console.h"
 #include "api/ops/members.h"
+#include "api/ops/openapi.h"
 #include "api/ops/status.h"
 #include "api/ops/tiers.h"
 #include "api/ops/timeline.h"
@@ -87,6 +88,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/roles"),                              .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
     {ROUTE_BELOW("/roles/"),                          .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
 
+    {ROUTE_AT("/openapi.json"),    .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = openapi_endpoint},
     {ROUTE_AT("/"),                .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
     {ROUTE_AT("/ui"),              .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
     {ROUTE_BELOW("/ui/"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .rest_handler = console_endpoint, .passes_on = true},

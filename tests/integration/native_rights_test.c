@@ -123,6 +123,7 @@ static const struct rights_probe routes[] = {
     {.path = "/", .status = 404},
     {.path = "/ui", .status = 404},
     {.path = "/ui/"},
+    {.path = "/openapi.json"},
     {.path = "/livez"},
     {.path = "/readyz"},
     {.path = "/leader"},

@@ -82,7 +82,7 @@ const struct generator native_generators[] = {
     {1, "POST /transfer", "^({'id':'spare'}|{'id':'n(0|1)'}|)", WAITS},
 
     {1, "POST /login", "{'user':'$user','password':'secret'}"},
-    {1, "^(GET|HEAD) /(|ui|ui/|ui/none.js)"},
+    {1, "^(GET|HEAD) /(|ui|ui/|ui/none.js|openapi.json)"},
     {1, "PUT /whoami/password", "{'password':'secret'}"},
     {2, "^(GET|HEAD) /(whoami|auth|users|users/$user|roles|roles/$role)"},
     {1, "PUT /auth", "{'enabled':(true|false)}"},

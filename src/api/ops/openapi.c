@@ -1,0 +1,16 @@
+/* See openapi.h. */
+#include "api/ops/openapi.h"
+
+#include "http/respond.h"
+#include "http/route.h"
+
+#include <string.h>
+
+extern const char openapi_json[];
+
+void openapi_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    respond_begin(req, loop, 200);
+    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
+    respond_body(req, openapi_json, strlen(openapi_json), route_method_is_in(req->method, "HEAD"));
+}
