@@ -89,6 +89,7 @@ class OpenApi(unittest.TestCase):
         """The server knows a name if it treats it unlike a made-up one."""
         names = re.findall(r'{(?:\.name = )?"(\w+)",\s+(?:\.kind = )?(?:PARAMETER_|offsetof)', SOURCES)
         values = dict.fromkeys(names, "!") | {"by": "key", "exclude": "no_space"}
+        values |= dict.fromkeys(("key", "prefix"), "!" * 3000)  # Too long, so that no watch waits
         values = {name: "!" for operation in OPERATIONS.values() for name in query_of(operation)} | values
 
         def refusal(method: str, path: str, name: str) -> bytes:
