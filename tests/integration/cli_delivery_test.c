@@ -261,6 +261,16 @@ static void a_follower_leaves_a_hanging_node(void **state)
     cluster_node_signal(cluster, hanging, SIGCONT);
 }
 
+static void passing_trouble_of_check_or_cache_holds_nothing_up(void **state)
+{
+    put("p/a", "1");
+    run(0, "A=1", TIERKV "render p --to p.env --cache none/cache; cat p.env");
+    put("p/a", "2");
+    const pid_t pid = start("render p --to p.env --check 'test -e tried || ! touch tried'");
+    WAIT_UNTIL(has("p.env", "A=2"));
+    stop(pid, SIGTERM, 0);
+}
+
 static void the_cache_serves_without_a_cluster_and_never_leads_back(void **state)
 {
     put("c/a", "first");
@@ -341,6 +351,7 @@ static void read_and_watch_suffice_and_a_refusal_bars_the_cache(void **state)
     assert_int_equal(process_wait(pid, WAIT_MS_MAX), 4);
     run(4, "403", TIERKV "exec c --cache web.cache --token " TOKEN " -- true");
     run(4, "401", TIERKV "exec c --cache web.cache -- true");
+    assert_int_not_equal(access("web.cache", F_OK), 0);
 }
 
 static int set_up(void **state)
@@ -368,6 +379,7 @@ int main(void)
         cmocka_unit_test(exec_sets_variables_and_refuses_unfit_ones),
         cmocka_unit_test(exec_restarts_or_signals_its_command),
         cmocka_unit_test(a_follower_leaves_a_hanging_node),
+        cmocka_unit_test(passing_trouble_of_check_or_cache_holds_nothing_up),
         cmocka_unit_test(the_cache_serves_without_a_cluster_and_never_leads_back),
         cmocka_unit_test(a_follower_goes_on_after_a_restore),
         cmocka_unit_test(a_follower_goes_on_when_the_history_has_dropped_its_revision),

@@ -1,6 +1,6 @@
 /* See delivery.h.
  *
- * Keys that are unfit, or that the check rejects, stay undelivered until they change. Every other failure is
+ * Keys that are unfit stay undelivered until they change. Every other failure is
  * retried, with growing pauses. --settle counts from the first change, so that later ones cannot postpone a switch.
  *
  * A stamp file beside the output holds its position, and whether a reload is owed. Its lock keeps a second tierkv
@@ -34,6 +34,7 @@ struct delivery {
     int stamp;                /* -1: none */
     struct position position; /* Of the last good state */
     bool owes_reload;
+    bool is_rejected;       /* By the last check, which may depend on more than the keys */
     uint64_t revision_read; /* By the last reading; 0: it has failed */
     int failure_told;       /* TIERKV_ code: an outage is reported once */
 };
@@ -48,7 +49,7 @@ static int stamp_open(struct delivery *delivery)
         delivery->stamp = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     }
     if (delivery->stamp < 0 || flock(delivery->stamp, LOCK_EX | LOCK_NB) != 0) {
-        fprintf(stderr, "tierkv: cannot lock %s by %s: %s\n", output->path, basename(path),
+        fprintf(stderr, "tierkv: cannot write in the folder of %s: %s\n", output->path,
                 errno == EWOULDBLOCK ? "another tierkv delivers there" : strerror(errno));
         return CLI_FAILED;
     }
@@ -73,6 +74,17 @@ static int stamp_write(const struct delivery *delivery)
 
 /* ---- One state ---- */
 
+/* Removes nothing but a cache. */
+static void cache_drop(const struct delivery *delivery)
+{
+    const char *path = delivery->cli->cache;
+    struct snapshot cached = {0};
+    if (path != NULL && snapshot_load(path, &delivery->prefixes, &cached) && unlink(path) == 0) {
+        fprintf(stderr, "tierkv: warning: removed the cache %s\n", path);
+    }
+    snapshot_free(&cached);
+}
+
 static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
 {
     int status = snapshot_read(delivery->cli, &delivery->prefixes, snapshot);
@@ -89,15 +101,20 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
     } else if (status != delivery->failure_told && status != TIERKV_CANCELLED) {
         cli_report(delivery->cli, status);
     }
+    const long refusal = status == TIERKV_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
+    if (refusal == 401 || refusal == 403) {
+        cache_drop(delivery);
+    }
     delivery->failure_told = status;
     delivery->revision_read = status == 0 ? snapshot->position.revision : 0;
     return status == 0 ? CLI_OK : cli_exit_of(status);
 }
 
-static int candidate_make(const struct delivery *delivery, const struct snapshot *snapshot,
+static int candidate_make(struct delivery *delivery, const struct snapshot *snapshot,
                           bool *ret_differs)
 {
     struct output *output = delivery->output;
+    delivery->is_rejected = false;
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
         if (snapshot->layers[i].n == 0 && !delivery->cli->allow_empty) {
             fprintf(stderr, "tierkv: there is no key below \"%s\"; --allow-empty accepts that\n",
@@ -113,7 +130,12 @@ static int candidate_make(const struct delivery *delivery, const struct snapshot
                                .candidate = has_path ? path : output->candidate,
                                .variables = output->variables,
                                .timeout_ms = output->command_timeout_ms};
-    return code == CLI_OK && *ret_differs && check.command != NULL ? supervisor_hook(&check) : code;
+    if (code != CLI_OK || !*ret_differs || check.command == NULL) {
+        return code;
+    }
+    const int verdict = supervisor_hook(&check);
+    delivery->is_rejected = verdict != CLI_OK;
+    return verdict;
 }
 
 static int reload_run(struct delivery *delivery)
@@ -134,8 +156,9 @@ static int deliver(struct delivery *delivery, const struct snapshot *snapshot)
     struct output *output = delivery->output;
     bool differs = false;
     int code = candidate_make(delivery, snapshot, &differs);
-    if (code == CLI_OK && cli->cache != NULL && delivery->revision_read != 0) {
-        code = snapshot_save(cli->cache, &delivery->prefixes, snapshot);
+    if (code == CLI_OK && cli->cache != NULL && delivery->revision_read != 0 &&
+        snapshot_save(cli->cache, &delivery->prefixes, snapshot) != CLI_OK) {
+        cache_drop(delivery); /* It would lead back */
     }
     if (code == CLI_OK) {
         delivery->position = snapshot->position;
@@ -227,7 +250,7 @@ static int follow(struct delivery *delivery, int code)
         }
     }
     for (uint64_t retry_ms = RETRY_MS_MIN; !is_over(delivery, code);) {
-        const bool is_final = code == CLI_OK || code == CLI_NO;
+        const bool is_final = code == CLI_OK || (code == CLI_NO && !delivery->is_rejected);
         const bool is_served = delivery->revision_read != 0;
         if (is_served) {
             code = change_await(delivery,
@@ -238,6 +261,9 @@ static int follow(struct delivery *delivery, int code)
         }
         pause_for(is_served && code == CLI_OK ? delivery->cli->settle_ms : OUTAGE_RETRY_MS);
         code = is_over(delivery, code) ? code : round_run(delivery, NULL);
+    }
+    if (code == CLI_REFUSED) { /* Also by a watch */
+        cache_drop(delivery);
     }
     return code;
 }
@@ -251,6 +277,10 @@ static int options_read(struct output *output)
     const unsigned long bits = strtoul(mode, NULL, 8);
     if (mode[strspn(mode, "01234567")] != '\0' || bits < 0400 || bits > 0777) {
         return cli_usage_error("--mode must be octal, from 0400 to 0777, not ", mode);
+    }
+    const char *cache = output->cli->cache;
+    if (cache != NULL && output->path != NULL && strcmp(cache, output->path) == 0) {
+        return cli_usage_error("--cache needs a file of its own, not ", cache);
     }
     output->mode = (mode_t)bits;
     output->command_timeout_ms = COMMAND_TIMEOUT_MS;

@@ -6,6 +6,7 @@
 #include "cli/options.h"
 #include "formats/formats.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -38,13 +39,23 @@ static int text_make(const struct render *render, const struct snapshot *snapsho
     return code;
 }
 
+/* The service that reads the file may run as its owner. Only root can give files away. */
+static bool owner_keep(const struct output *output)
+{
+    struct stat old;
+    return lstat(output->path, &old) != 0 ||
+           lchown(output->candidate, old.st_uid, old.st_gid) == 0 || errno == EPERM ||
+           errno == EINVAL;
+}
+
 static int render_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
 {
     char *text = NULL;
     size_t n = 0;
     int code = text_make((struct render *)output, snapshot, &text, &n);
     *ret_differs = code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n, output->mode);
-    if (*ret_differs && !disk_create(output->candidate, text, n, output->mode)) {
+    if (*ret_differs &&
+        !(disk_create(output->candidate, text, n, output->mode) && owner_keep(output))) {
         code = cli_report_errno(output->candidate);
     }
     free(text);
