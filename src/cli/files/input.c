@@ -123,9 +123,10 @@ static char *joined(const char *before, const char *bytes, size_t n)
     return text;
 }
 
-static int settings_take(const struct settings *settings, struct input *input)
+/* False: out of memory. */
+static bool settings_take(const struct settings *settings, struct input *input)
 {
-    input->rows = calloc(settings->n + 1, sizeof(*input->rows));
+    *input = (struct input){.rows = calloc(settings->n + 1, sizeof(*input->rows))};
     bool good = input->rows != NULL;
     while (good && input->n < settings->n) {
         const struct setting *setting = &settings->list[input->n];
@@ -136,11 +137,11 @@ static int settings_take(const struct settings *settings, struct input *input)
                                    .value_len = setting->value_len};
         good = row->key != NULL && row->value != NULL;
     }
-    return good ? CLI_OK : cli_no_memory();
+    return good;
 }
 
-/* Puts the folder `into` before all keys. An export gives up its own prefix for it. */
-static int keys_move(struct input *input, const char *into)
+/* Puts the folder `into` before all keys. An export gives up its own prefix for it. False: out of memory. */
+static bool keys_move(struct input *input, const char *into)
 {
     char *old = cli_folder(input->prefix != NULL ? input->prefix : "");
     free(input->prefix);
@@ -157,7 +158,7 @@ static int keys_move(struct input *input, const char *into)
         good = key != NULL;
     }
     free(old);
-    return good ? CLI_OK : cli_no_memory();
+    return good;
 }
 
 static int by_key(const void *a, const void *b)
@@ -170,12 +171,13 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     struct settings settings = {0};
     *input = (struct input){0};
     int code = path_read(cli, path, &settings, input);
-    code = code == CLI_OK && input->rows == NULL ? settings_take(&settings, input) : code;
-    settings_free(&settings);
-    code = code == CLI_OK && cli->into != NULL ? keys_move(input, cli->into) : code;
-    if (code == CLI_OK && input->n > 1) {
+    if (code == CLI_OK && (input->rows != NULL || settings_take(&settings, input)) &&
+        (cli->into == NULL || keys_move(input, cli->into))) {
         qsort(input->rows, input->n, sizeof(*input->rows), by_key);
+    } else if (code == CLI_OK) {
+        code = cli_no_memory();
     }
+    settings_free(&settings);
     return code;
 }
 
