@@ -262,8 +262,10 @@ static int follow(struct delivery *delivery, int code)
         pause_for(is_served && code == CLI_OK ? delivery->cli->settle_ms : OUTAGE_RETRY_MS);
         code = is_over(delivery, code) ? code : round_run(delivery, NULL);
     }
-    if (code == CLI_REFUSED) { /* Also by a watch */
-        cache_drop(delivery);
+    if (code == CLI_REFUSED) { /* If it was a watch, the cache goes only with the right to read */
+        struct snapshot last = {0};
+        (void)keys_read(delivery, &last);
+        snapshot_free(&last);
     }
     return code;
 }

@@ -7,6 +7,7 @@
 #include "client/call.h"
 #include "common/progress.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,16 +43,23 @@ static bool plan_grow(struct plan *plan)
 {
     plan->capacity = 2 * plan->capacity + 64;
     void *conditions = reallocarray(plan->conditions, plan->capacity, sizeof(*plan->conditions));
-    plan->conditions = conditions != NULL ? conditions : plan->conditions;
+    if (conditions == NULL) {
+        return false;
+    }
+    plan->conditions = conditions;
     void *operations = reallocarray(plan->operations, plan->capacity, sizeof(*plan->operations));
-    plan->operations = operations != NULL ? operations : plan->operations;
-    return conditions != NULL && operations != NULL;
+    if (operations == NULL) {
+        return false;
+    }
+    plan->operations = operations;
+    return true;
 }
 
 static int plan_add(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
 {
     struct plan *plan = context;
     const struct tierkv_row *row = own != NULL ? own : stored;
+    assert(row != NULL);
     struct tierkv_operation operation = {.change = TIERKV_CHANGE_DELETE, .key_len = row->key_len};
     if (own != NULL ? !put_of(own, &operation) : !plan->cli->delete) {
         return CLI_OK;
