@@ -154,7 +154,8 @@ void cold_scan_close(struct cold_scan *scan); /* NULL is ignored */
  *
  * TIERS_NOT_FOUND: there are no more records. TIERS_CORRUPT: the scan met damage, or a block that
  * the disk cannot read. cold_error_text names file and offset, and the next call continues with the
- * next intact record. TIERS_STALE: the segment was deleted. TIERS_VERSION, TIERS_IO,
+ * next intact record. That may be a part of the damaged one's value: only the index tells what is live.
+ * TIERS_STALE: the segment was deleted. TIERS_VERSION, TIERS_IO,
  * TIERS_NO_MEMORY, TIERS_STOPPED: the scan cannot continue. */
 int cold_scan_next(struct cold_scan *scan, struct cold_item *ret_item);
 /* cold_scan_next in two steps. cold_scan_peek finds the next record and returns the fields of its

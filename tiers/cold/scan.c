@@ -4,8 +4,8 @@
  *
  * A zero magic begins the padding at the end of a sync: zeros up to the next block. Any other bytes
  * that are not an intact record are damage; so is a block that the disk cannot read. The scan then
- * looks for the next intact record. It first tries the end that the damaged header names. Then it
- * tries every multiple of COLD_RECORD_ALIGN, where the checksum tells a record from other bytes.
+ * looks for the next intact record. It tries every multiple of COLD_RECORD_ALIGN, where the checksum
+ * tells a record from other bytes. A damaged record's length is no shortcut: it may lead past intact ones.
  *
  * The caller may append to the cold tier meanwhile: its writes overlap with the scan. Mover thread.
  */
@@ -21,10 +21,9 @@
 
 struct cold_scan {
     struct scan_window window;
-    uint64_t position;    /* Of the next record; while `end` is set, of the current one */
-    uint64_t end;         /* Of the current record, by its header; 0: there is none */
-    uint64_t resume;      /* After damage: first possible place of the next record; else 0 */
-    uint64_t resume_hint; /* After damage: its likely place, or 0 */
+    uint64_t position; /* Of the next record; while `end` is set, of the current one */
+    uint64_t end;      /* Of the current record, by its header; 0: there is none */
+    uint64_t resume;   /* After damage: first possible place of the next record; else 0 */
 };
 
 static struct cold *cold_of(const struct cold_scan *scan)
@@ -124,18 +123,6 @@ static int record_read(struct cold_scan *scan, uint64_t position, struct cold_it
     return status == 0 ? record_decode(scan, position, end, ret_item) : status;
 }
 
-/* Whether the segment continues at `position`: with a record, with padding and a record, or with
- * its end. Moves *position behind the padding. The error text of a failure has no meaning. */
-static bool continues_at(struct cold_scan *scan, uint64_t *position)
-{
-    if (*position < scan->window.file_bytes && padding_skip(scan, position) != 0) {
-        return false;
-    }
-    struct cold_item item;
-    return *position == scan->window.file_bytes ||
-           (*position < scan->window.file_bytes && record_read(scan, *position, &item) == 0);
-}
-
 /* The first place behind damage at `at` where a record may begin: an unreadable block is skipped as a
  * whole. */
 static uint64_t behind_damage(const struct cold_scan *scan, uint64_t at)
@@ -148,17 +135,7 @@ static uint64_t behind_damage(const struct cold_scan *scan, uint64_t at)
  * end. */
 static int intact_find(struct cold_scan *scan)
 {
-    uint64_t from = scan->resume;
-    uint64_t at = scan->resume_hint;
-    if (at != 0 && continues_at(scan, &at)) {
-        scan->resume = scan->window.readable_from = 0;
-        scan->position = at;
-        return 0;
-    }
-    if (cold_of(scan)->stopped) {
-        return TIERS_STOPPED;
-    }
-    at = from;
+    uint64_t at = scan->resume;
     while (at + COLD_RECORD_HEADER_BYTES <= scan->window.file_bytes) {
         const unsigned char *bytes = NULL;
         struct cold_item item;
@@ -249,13 +226,6 @@ uint64_t cold_scan_bytes_read(const struct cold_scan *scan)
     return scan->window.bytes_read;
 }
 
-/* After damage at the position: stores where the next call continues. */
-static void resume_note(struct cold_scan *scan, uint64_t end)
-{
-    scan->resume_hint = end;
-    scan->resume = behind_damage(scan, scan->position);
-}
-
 /* Moves to the next record, and makes the window hold it. */
 static int next_find(struct cold_scan *scan, const unsigned char **ret_bytes)
 {
@@ -269,8 +239,8 @@ static int next_find(struct cold_scan *scan, const unsigned char **ret_bytes)
     }
     uint64_t end = 0;
     if (status == 0 && scan->position == 0) {
-        status = header_check(scan, &end);
-        scan->position = end;
+        status = header_check(scan, &scan->position);
+        scan->resume = status == TIERS_CORRUPT ? scan->position : 0;
     }
     if (status == 0 && scan->position < scan->window.file_bytes) {
         status = padding_skip(scan, &scan->position);
@@ -287,8 +257,8 @@ static int next_find(struct cold_scan *scan, const unsigned char **ret_bytes)
     }
     if (status == 0) {
         scan->end = end;
-    } else if (status == TIERS_CORRUPT) {
-        resume_note(scan, end);
+    } else if (status == TIERS_CORRUPT && scan->resume == 0) {
+        scan->resume = behind_damage(scan, scan->position);
     }
     scan->window.cut = scan->window.cut && status != TIERS_CORRUPT;
     return status;
@@ -317,13 +287,12 @@ int cold_scan_peek(struct cold_scan *scan, struct cold_item *ret_item)
 int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item)
 {
     assert(scan->end != 0);
-    uint64_t end = scan->end;
-    int status = record_decode(scan, scan->position, end, ret_item);
+    int status = record_decode(scan, scan->position, scan->end, ret_item);
     if (status != 0) {
         scan->end = 0;
     }
     if (status == TIERS_CORRUPT) {
-        resume_note(scan, end);
+        scan->resume = behind_damage(scan, scan->position);
     }
     return status;
 }

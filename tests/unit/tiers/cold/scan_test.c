@@ -256,6 +256,27 @@ static void a_flipped_bit_costs_its_own_record_only(void **state)
     samples_free(samples, N_SAMPLES);
 }
 
+static void a_wrong_length_that_ends_at_a_later_record_hides_none(void **state)
+{
+    struct fixture *f = *state;
+    struct sample *samples = calloc(4, sizeof(*samples));
+    assert_non_null(samples);
+    for (size_t i = 0; i < 4; i++) {
+        sample_make(&samples[i], &f->random, 128 - COLD_RECORD_HEADER_BYTES, 0);
+        append(f, &samples[i]);
+    }
+    sync_all(f);
+    fixture_reopen(f);
+    char path[1024];
+    segment_path(f, samples[0].location.segment, path);
+    file_flip(path, samples[0].location.offset + 9, 1); /* key_len grows by two records */
+    struct salvage salvage;
+    salvage_run(f, samples, 4, &salvage);
+    assert_int_equal(salvage.damages, 1);
+    assert_memory_equal(salvage.found, ((bool[]){false, true, true, true}), 4 * sizeof(bool));
+    samples_free(samples, 4);
+}
+
 static void a_lost_segment_header_costs_no_record(void **state)
 {
     struct fixture *f = *state;
@@ -371,6 +392,7 @@ int main(void)
         TEST(a_record_can_be_passed_by_or_read_or_come_once_more),
         TEST(zeros_in_place_of_a_record_are_damage_not_padding),
         TEST(a_flipped_bit_costs_its_own_record_only),
+        TEST(a_wrong_length_that_ends_at_a_later_record_hides_none),
         TEST(a_lost_segment_header_costs_no_record),
         TEST(a_segment_cut_short_is_read_up_to_there),
         TEST(an_unreadable_block_costs_the_records_in_it_only),
