@@ -4,7 +4,7 @@
 #include "cli/rows.h"
 #include "cli/screen.h"
 
-#include "client/row.h"
+#include "formats/formats.h"
 
 #include <ctype.h>
 #include <fcntl.h>
@@ -96,15 +96,6 @@ static void diff_show(FILE *out)
     }
 }
 
-static bool is_document(const char *text, size_t n)
-{
-    json_t *root = row_json_load(text, n);
-    const bool is_nested = json_is_object(root) || json_is_array(root);
-
-    json_decref(root);
-    return is_nested;
-}
-
 /* Editors end the last line. A value of one line, such as a password, must not get that newline. */
 static size_t meant_length(const struct draft *draft, const char *text, size_t n)
 {
@@ -117,10 +108,15 @@ static size_t meant_length(const struct draft *draft, const char *text, size_t n
 
 static int draft_write(struct cli *cli, const struct draft *draft, const char *text, size_t n)
 {
-    if (is_document(draft->old, draft->old_len) && !is_document(text, n)) {
-        fputs(
-            "tierkv: the value was JSON, and your text is not; tierkv put writes it all the same\n",
-            stderr);
+    struct format_error error;
+    bool is_nested = false;
+
+    if (format_is_json(draft->old, draft->old_len, &is_nested, &error) && is_nested &&
+        !format_is_json(text, n, &is_nested, &error)) {
+        fprintf(stderr,
+                "tierkv: after your edit, %s\ntierkv: nothing was written; tierkv put writes any "
+                "text\n",
+                error.message);
         return CLI_FAILED;
     }
     if (truncate(draft->path, (off_t)n) != 0) { /* See meant_length() */

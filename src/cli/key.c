@@ -19,16 +19,15 @@ int cli_key_write(struct cli *cli, const struct cli_key_write *write)
     int status =
         call_target(cli->client, "/key/", write->key, strlen(write->key), write->query, &target);
     if (status == 0) {
-        const struct call call = {
-            .method = write->is_patch ? "PATCH" : "PUT",
-            .target = target,
-            .body = write->body,
-            .body_len = write->body_len,
-            .content_type =
-                write->is_patch ? "application/merge-patch+json" : "application/octet-stream",
-            .header = write->is_conditional ? condition : NULL,
-            .once = !write->is_conditional, /* The condition stops a second try as well */
-            .write = true};
+        const struct call call = {.method = write->is_patch ? "PATCH" : "PUT",
+                                  .target = target,
+                                  .body = write->body,
+                                  .body_len = write->body_len,
+                                  .content_type = write->is_patch ? "application/merge-patch+json"
+                                                                  : "application/octet-stream",
+                                  .header = write->is_conditional ? condition : NULL,
+                                  .once = true,
+                                  .write = true};
         status = call_write(cli->client, &call, &root);
     }
     const int code = status == 0 ? cli_print_revision(row_number(root, "revision"), cli->json)

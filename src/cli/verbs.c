@@ -95,6 +95,12 @@ static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
         code = cli_file_read("-", CLI_VALUE_BYTES_MAX, &input, &write.body_len);
         write.body = input;
     }
+    const char *text = write.body;
+    if (code == CLI_OK && is_patch && text[strspn(text, " \t\r\n\xef\xbb\xbf")] == '[') {
+        code = cli_usage_error("patch takes a merge patch such as {\"port\":80}, not a JSON Patch. "
+                               "An array would replace the whole value, as put does",
+                               "");
+    }
     if (code == CLI_OK) {
         code =
             is_patch || write.is_conditional ? cli_key_write(cli, &write) : put_plain(cli, &write);

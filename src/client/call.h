@@ -47,7 +47,7 @@ struct call {
     const void *body; /* NULL if none */
     size_t body_len;
     const char *content_type;
-    const char *header; /* One more line, unless `once`; may be NULL */
+    const char *header; /* One more line; may be NULL */
     bool once;          /* The server shall carry it out once, even if the client sends it again */
     bool fragile;  /* A second time may end differently: not sent again if it may have happened */
     bool write;    /* Changes something, so that a lost answer leaves the outcome unknown */
@@ -55,7 +55,7 @@ struct call {
     uint64_t wait_ms;  /* The server may take so long beyond the client's time limit */
     uint64_t until_ms; /* The call ends by then, even during that wait; 0: no such limit */
     /* Not 0: the request waits in a queue of the leader, since this time of exchange_now_ms(). A try ends when its
-     * node hangs or does not lead. It takes the place of `header` and `once` */
+     * node hangs or does not lead. It takes the place of `header` */
     uint64_t queued_ms;
     bool search; /* Only one node has it: the others answer 410 */
     /* Not NULL: gets the body as it arrives, on a connection of its own. Returns 0 to go on. Once it got

@@ -327,8 +327,11 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
     }
     const bool asks = is_cautious(request) && request->body_len > 0;
     /* A follower would forward a request with credentials, and the client would never learn the leader. */
-    const char *const lines[] = {asks ? "Expect: 100-continue" : "Expect:", request->header,
-                                 request->body != NULL ? type : NULL, credentials->authorization,
+    const char *const lines[] = {asks ? "Expect: 100-continue" : "Expect:",
+                                 request->header,
+                                 request->once,
+                                 request->body != NULL ? type : NULL,
+                                 credentials->authorization,
                                  credentials->authorization != NULL ? "tierkv-forward: false"
                                                                     : NULL};
     struct curl_slist *headers = NULL;

@@ -21,6 +21,7 @@ struct exchange_request {
     size_t body_len;          /* May be 0 although there is a body */
     const char *content_type; /* Of the body */
     const char *header;       /* One more line; NULL: none */
+    const char *once;         /* The line of Idempotency-Key; NULL: none */
     uint64_t timeout_ms;      /* For the whole exchange; at least 1 */
     uint64_t connect_timeout_ms;
     /* Not NULL: while the answer is awaited, a second connection asks for this target each second. Unless

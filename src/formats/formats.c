@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "formats/unicode.h"
+#include "json/body_value.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -132,4 +133,20 @@ bool format_write(const struct format *format, const struct settings *settings, 
     *ret_text = text.bytes;
     *ret_n = text.n - 1;
     return true;
+}
+
+bool format_is_json(const char *text, size_t n, bool *ret_is_nested, struct format_error *ret_error)
+{
+    struct body_range value;
+    struct body_error error;
+    char *room = malloc(n + 1);
+
+    if (room == NULL) {
+        return syntax_fail_memory(ret_error);
+    }
+    const bool is_json =
+        body_document_read((struct body_range){text, text + n}, room, &value, &error);
+    free(room);
+    *ret_is_nested = is_json && (*value.at == '{' || *value.at == '[');
+    return is_json || syntax_fail(ret_error, 0, "%s", error.message);
 }

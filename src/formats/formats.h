@@ -30,4 +30,8 @@ bool format_read(const struct format *format, const char *bytes, size_t n,
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct format_error *ret_error);
 
+/* Whether the text is JSON by the rules of PATCH. *ret_is_nested: it is an object or an array. */
+bool format_is_json(const char *text, size_t n, bool *ret_is_nested,
+                    struct format_error *ret_error);
+
 #endif

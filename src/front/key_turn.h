@@ -1,4 +1,4 @@
-/* Lets the calls of one loop that rewrite the same key run one after the other. At the same time, only one of N
+/* Lets the calls of all loops that rewrite the same key run one after the other. At the same time, only one of N
  * would succeed in each round, and the log would get N * N / 2 commands. Correctness does not depend on it.
  * The limits of runner.h bound the queue. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_KEY_TURN_H
@@ -7,10 +7,11 @@
 #include "front/runner.h"
 
 struct key_turn {
-    h2o_linklist_t link;
+    h2o_linklist_t in_line;
+    h2o_linklist_t in_loop; /* Linked once the turn has come */
     struct runner *runner;
     uint64_t hash;
-    bool has_come;
+    bool has_begun;
 };
 
 /* In place of the first runner_run(). */

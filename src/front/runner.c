@@ -531,6 +531,9 @@ void runners_turn(struct loop *loop)
 {
     struct runners *runners = loop->runners;
 
+    if (runners->n_key_turns > 0) {
+        key_turns_serve(runners);
+    }
     if (runners->n_kept > 0) {
         shared_ranges_trim(loop, false);
     }
@@ -566,6 +569,7 @@ bool runners_open(struct loop *loop)
     h2o_linklist_init_anchor(&runners->cold);
     h2o_linklist_init_anchor(&runners->room);
     h2o_linklist_init_anchor(&runners->kept);
+    h2o_linklist_init_anchor(&runners->key_turns);
     runners->seed = kv_lease_id_new();
     return true;
 }

@@ -1,4 +1,4 @@
-/* What runner.c, runner_watch.c and shared_ranges.c need of each other. */
+/* What runner.c, runner_watch.c, key_turn.c and shared_ranges.c need of each other. */
 #ifndef TIERKV_FRONT_RUNNER_PRIVATE_H
 #define TIERKV_FRONT_RUNNER_PRIVATE_H
 
@@ -18,6 +18,10 @@ struct runners {
     uint64_t room_ms;          /* When those were last looked at */
     size_t cold_turns;
 
+    /* key_turn.c */
+    h2o_linklist_t key_turns; /* Those that have come. Other loops add to it */
+    size_t n_key_turns;       /* With those that have not */
+
     /* shared_ranges.c */
     uint64_t seed;
     h2o_linklist_t kept; /* The one unused for longest first */
@@ -34,6 +38,9 @@ static inline struct range_keys span_keys(struct kv_bytes from, struct kv_bytes 
 
 /* Moves it to the end of that queue. */
 void runner_queue(struct runner *runner, h2o_linklist_t *queue);
+
+/* Makes the calls ready whose turn at a key has come. */
+void key_turns_serve(struct runners *runners);
 
 /* KV_STEP_WATCH. False: it has failed at once. */
 bool runner_watch_begin(struct runner *runner);

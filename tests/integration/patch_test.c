@@ -167,6 +167,7 @@ static void commands_write_with_a_condition_and_read_a_part(void **state)
     assert_int_equal(RUN("put", "--if-revision", "0", "d", "{}"), 1);
     assert_int_equal(RUN("patch", "--if-revision", "1", "d", "1"), 1);
     assert_int_equal(RUN("put", "--if-revision", "x", "d", "1"), 2);
+    assert_int_equal(RUN("patch", "d", "[{\"op\":\"remove\"}]"), 2);
     assert_int_equal(RUN("get", "--pointer", "/x", "d"), 1);
     assert_int_equal(RUN("get", "--pointer", "/a &b", "d"), 0);
     assert_string_equal(ran.output, "1.10");
@@ -209,6 +210,9 @@ static void edit_never_loses_a_text(void **state)
     assert_int_equal(edit("echo [6, >$0"), 6);
     expect_kept("[6,");
     ask("GET", "/key/it's/$e.json?raw", NULL, NULL, 200, "[4]");
+    assert_int_equal(edit("echo \ufeff[7] >$0"), 0);
+    assert_int_equal(edit("echo \ufeff[x] >$0"), 6);
+    assert_int_equal(edit("echo 8 >$0"), 0);
 }
 
 static struct patcher {
@@ -239,6 +243,43 @@ static void *patcher_run(void *own)
     }
     http_free(&answer);
     return NULL;
+}
+
+static void *crowd_patch(void *address)
+{
+    for (int i = 0; i < PATCHES; i++) {
+        struct http_answer answer = {0};
+        http_run(
+            &(struct http_request){
+                .address = address, .method = "PATCH", .path = "/key/crowded", .body = "{}"},
+            &answer);
+        http_free(&answer);
+    }
+    return NULL;
+}
+
+/* Each conflict costs a revision. */
+static void the_loops_of_a_node_do_not_compete_for_a_key(void **state)
+{
+    struct cluster *lone = cluster_start(1, (const char *[]){"--http-loops=16", NULL});
+    char *address = strdup(cluster_address(lone, 0));
+    pthread_t threads[PATCHERS];
+
+    assert_int_equal(RUN("-e", address, "put", "crowded", "{}"), 0);
+    for (size_t i = 0; i < PATCHERS; i++) {
+        assert_int_equal(pthread_create(&threads[i], NULL, crowd_patch, address), 0);
+    }
+    for (size_t i = 0; i < PATCHERS; i++) {
+        pthread_join(threads[i], NULL);
+    }
+    http_free(&last);
+    http_run(
+        &(struct http_request){.address = address, .method = "GET", .path = "/key/crowded?meta"},
+        &last);
+    cluster_stop(lone);
+    free(address);
+    assert_int_equal(number(&last, "version"), 1 + PATCHERS * PATCHES);
+    assert_in_range(number(&last, "revision"), PATCHERS * PATCHES, PATCHERS * (PATCHES + 2));
 }
 
 static void rivals_and_a_killed_leader_neither_lose_nor_repeat_a_patch(void **state)
@@ -292,6 +333,7 @@ int main(void)
         cmocka_unit_test(a_cold_value_is_patched_up_to_the_largest_size),
         cmocka_unit_test(commands_write_with_a_condition_and_read_a_part),
         cmocka_unit_test(edit_never_loses_a_text),
+        cmocka_unit_test(the_loops_of_a_node_do_not_compete_for_a_key),
         cmocka_unit_test(rivals_and_a_killed_leader_neither_lose_nor_repeat_a_patch),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
