@@ -30,6 +30,7 @@ static int file_diff(struct cli *cli, const char *path, bool *differs)
 {
     struct input input;
     int code = input_read(cli, path, &input);
+    input.has_shapes = false; /* So an export in any format equals its keys */
     code = code == CLI_OK ? input_compare(cli, &input, difference_print, differs) : code;
     input_free(&input);
     return code;

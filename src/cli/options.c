@@ -149,7 +149,7 @@ static const struct cli_option options[] = {
     {"into", 0, "PREFIX", KIND_TEXT, AT(into), "import diff",
      "The names of the file or directory lie below PREFIX."},
     {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",
-     FORMAT_NAMES ". Default: by the name of the file."},
+     FORMAT_NAMES ". Not needed if a file's name tells it."},
     {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import",
      "Print what would change, and write nothing."},
     {"in-steps", 0, NULL, KIND_FLAG, AT(in_steps), "import",
@@ -181,7 +181,7 @@ static const struct cli_option options[] = {
     {"pointer", 0, "POINTER", KIND_TEXT, AT(pointer), "get",
      "Only this part of a JSON value, such as /db/port."},
     {"if-revision", 0, "N", KIND_TEXT, AT(if_revision), "put patch",
-     "Only if the key is at this revision; 0: only if it does not exist."},
+     "Only if the key is at this revision. For put, 0: only if it is new."},
 };
 
 #define OPTIONS_N (sizeof(options) / sizeof(options[0]))

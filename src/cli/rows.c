@@ -1,8 +1,10 @@
 /* See rows.h. */
 #include "cli/rows.h"
 
+#include "client/call.h"
 #include "client/row.h"
 #include "common/key.h"
+#include "formats/shape.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -67,6 +69,38 @@ int rows_next(struct rows *rows, const struct tierkv_row **ret_row)
     }
     *ret_row = &rows->page->rows[rows->at++];
     return CLI_OK;
+}
+
+bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings)
+{
+    struct setting *setting =
+        settings_add(settings, row->key + skip, row->key_len - skip, row->value, row->value_len);
+    if (setting != NULL) {
+        setting->shape = shape_of_flags(row->flags);
+    }
+    return setting != NULL;
+}
+
+int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
+                     struct settings *settings)
+{
+    const size_t skip = strlen(prefix);
+    const struct tierkv_row *row;
+    struct rows rows;
+    rows_open(&rows, cli, prefix, skip, *revision);
+    rows.silent = true;
+    while (rows.status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
+        if (row->key_len == 0 || row->key_len < skip) {
+            rows.status = call_fail(cli->client, TIERKV_PROTOCOL, "a key lacks the prefix");
+        } else if ((row->value_len > 0 || row->key[row->key_len - 1] != '/') &&
+                   !row_to_setting(row, skip, settings)) {
+            rows.status = TIERKV_NO_MEMORY;
+        }
+    }
+    const int status = rows.status;
+    *revision = *revision != 0 ? *revision : rows.revision;
+    rows_close(&rows);
+    return status;
 }
 
 int row_compare(const struct tierkv_row *a, const struct tierkv_row *b)

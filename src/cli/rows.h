@@ -3,6 +3,7 @@
 #define TIERKV_CLI_ROWS_H
 
 #include "cli/cli.h"
+#include "formats/settings.h"
 
 #include <jansson.h>
 
@@ -29,6 +30,13 @@ void rows_close(struct rows *rows);
 
 /* *ret_row is valid until the next call; NULL: there are no more. An exit code; failures are reported. */
 int rows_next(struct rows *rows, const struct tierkv_row **ret_row);
+
+/* Adds the keys below a folder, without Consul's markers of folders. Sets *revision if it is 0. Returns 0 or a
+ * TIERKV_ code, and reports nothing. */
+int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
+                     struct settings *settings);
+/* Adds the row without the first bytes of its key. False: out of memory. */
+bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings);
 
 /* Reads a file; "-": standard input. *ret_text comes from malloc, with a NUL behind it. An exit code:
  * CLI_REFUSED if there are more bytes than `bytes_max`. */

@@ -166,11 +166,14 @@ void row_close(struct tierkv_row *row)
 
 bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n)
 {
-    char coded_name[32];
     json_t *text = json_stringn(n > 0 ? bytes : "", n);
-    if (text != NULL) {
-        return json_object_set_new(object, name, text) == 0;
-    }
+    return text != NULL ? json_object_set_new(object, name, text) == 0
+                        : row_base64_set(object, name, bytes, n);
+}
+
+bool row_base64_set(json_t *object, const char *name, const void *bytes, size_t n)
+{
+    char coded_name[32];
     snprintf(coded_name, sizeof(coded_name), "%s_base64", name);
     char *coded = base64_string(bytes, n);
     bool good = coded != NULL && json_object_set_new(object, coded_name, json_string(coded)) == 0;

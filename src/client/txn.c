@@ -140,7 +140,11 @@ static json_t *operation_make(const struct tierkv_operation *operation)
                                                 operation->key_len);
 
     if (good && is_put) {
-        good = row_bytes_set(object, "value", operation->value, operation->value_len);
+        /* As text, each NUL would take six bytes. */
+        const bool is_binary =
+            operation->value_len > 0 && memchr(operation->value, 0, operation->value_len) != NULL;
+        good = (is_binary ? row_base64_set : row_bytes_set)(object, "value", operation->value,
+                                                            operation->value_len);
     }
     if (good && operation->change == TIERKV_CHANGE_DELETE_PREFIX) {
         good = json_object_set_new(object, "prefix", json_true()) == 0;

@@ -122,6 +122,11 @@ static bool assignment_read(struct cursor *cursor, struct text *name, struct tex
             "expected NAME=value, with a name of ASCII letters, digits and _ . - / :");
     }
     cursor_skip(cursor, BLANKS);
+    if (*cursor->at == '`') {
+        return syntax_fail(
+            cursor->error, cursor->line,
+            "a backtick is a quote to Node.js and a command to sh; use 'single quotes'");
+    }
     return *cursor->at == '\'' || *cursor->at == '"'
                ? quoted_read(cursor, value)
                : cursor_check_debris(cursor) && bare_read(cursor, value);

@@ -1,6 +1,8 @@
 /* Writes JSON and YAML: each slash in a name opens a level. A value has no quotes if it is JSON that reads back
- * byte for byte. YAML is limited to the forms that mean the same in versions 1.1 and 1.2. */
+ * byte for byte. YAML is limited to the forms that mean the same in versions 1.1 and 1.2.
+ * A setting's shape overrides these guesses, as far as it still fits the value. */
 #include "formats/outline.h"
+#include "formats/shape.h"
 #include "formats/unicode.h"
 
 #include <stdlib.h>
@@ -9,6 +11,7 @@
 
 #define LEVELS_MAX        (OUTLINE_DEPTH_MAX / 2) /* For the name, and again for the value */
 #define YAML_SIMPLE_BYTES 128 /* A longer name, once escaped, may exceed YAML's 1,024 characters */
+#define INNER_SLASH       '\xff' /* Stands for a slash that opens no level. UTF-8 lacks this byte */
 
 struct writer {
     const struct settings *settings;
@@ -18,18 +21,38 @@ struct writer {
     struct format_error *error;
 };
 
-static bool is_plain_in_yaml(const char *text, size_t n)
+static bool is_word_in_yaml(const char *text, size_t n)
 {
     static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
                                         "off", "true", "false", "null"};
 
     for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
         if (n == strlen(words[i]) && strncasecmp(text, words[i], n) == 0) {
-            return false;
+            return true;
         }
     }
+    return n == 0 || (n == 1 && *text == '~');
+}
+
+/* Without quotes it reads back, and may be a truth value, null, a number or a time to some parser. */
+static bool is_typed_in_yaml(const char *text, size_t n)
+{
+    const char *digits = text + (*text == '-' || *text == '+');
+    const char *point = strchr(text, '.');
+
+    return is_word_in_yaml(text, n) ||
+           (strlen(text) == n &&
+            (strcasecmp(digits, ".inf") == 0 || strcasecmp(text, ".nan") == 0)) ||
+           (strspn(digits + (*digits == '.'), SYNTAX_DIGITS) > 0 &&
+            strspn(text, SYNTAX_DIGITS "abcdefABCDEFoxTZ_.:+-") == n && text[n - 1] != ':' &&
+            point == strrchr(text, '.'));
+}
+
+static bool is_plain_in_yaml(const char *text, size_t n)
+{
     /* Some parsers take e3 for a number. */
-    return n > 0 && strspn(text, SYNTAX_LETTERS "/") > 0 && strspn(text, SYNTAX_DIGITS "eE-") < n &&
+    return !is_word_in_yaml(text, n) && strspn(text, SYNTAX_LETTERS "/") > 0 &&
+           strspn(text, SYNTAX_DIGITS "eE-") < n &&
            strspn(text, SYNTAX_LETTERS SYNTAX_DIGITS "_-./:@") >= n && text[n - 1] != ':';
 }
 
@@ -50,6 +73,11 @@ static void string_write(const struct writer *writer, const char *text, size_t n
     }
     text_add(out, "\"", 1);
     for (const char *at = text; at < text + n;) {
+        if (*at == INNER_SLASH) {
+            text_add(out, "/", 1);
+            at++;
+            continue;
+        }
         const char *begin = at;
         const uint32_t c = unicode_next(&at);
         if (c == '"' || c == '\\') {
@@ -78,7 +106,7 @@ static bool yaml_versions_agree(const struct outline_node *node)
 }
 
 /* An object with members needs quotes, because it would read back as several settings. */
-static bool reads_back_unquoted(const struct writer *writer, const char *value, size_t n)
+static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
 {
     if (n == 0 ||
         (*value != '[' && strcmp(value, "{}") != 0 && outline_literal_length(value) != n)) {
@@ -88,17 +116,27 @@ static bool reads_back_unquoted(const struct writer *writer, const char *value, 
     struct cursor cursor = {value, 1, &ignored};
     struct outline outline = outline_begin(&cursor);
     const struct outline_node *node =
-        writer->is_yaml ? outline_parse_yaml(&outline) : outline_parse_json(&outline);
+        is_yaml ? outline_parse_yaml(&outline) : outline_parse_json(&outline);
     struct text json = {0};
     bool is_same = false;
-    if (node != NULL && node->height <= LEVELS_MAX &&
-        (!writer->is_yaml || yaml_versions_agree(node))) {
+    if (node != NULL && node->height <= LEVELS_MAX && (!is_yaml || yaml_versions_agree(node))) {
         outline_to_json(node, &json);
         is_same = json.n == n && memcmp(json.bytes, value, n) == 0;
     }
     free(json.bytes);
     outline_free(&outline);
     return is_same;
+}
+
+uint32_t outline_shape(const struct outline_node *value)
+{
+    const char *text = value->text;
+    const size_t n = value->text_len;
+
+    if (value->is_bare) {
+        return is_typed_in_yaml(text, n) && !reads_back_unquoted(true, text, n) ? SHAPE_BARE : 0;
+    }
+    return value->kind == OUTLINE_STRING && reads_back_unquoted(false, text, n) ? SHAPE_QUOTED : 0;
 }
 
 static void line_begin(const struct writer *writer, size_t level)
@@ -128,11 +166,20 @@ static void name_write(const struct writer *writer, const char *name, size_t n, 
 
 static void value_write(const struct writer *writer, const struct setting *setting)
 {
+    const char *value = setting->value;
+    const size_t n = setting->value_len;
+    const bool is_bare =
+        writer->is_yaml && (setting->shape & SHAPE_BARE) != 0 && is_typed_in_yaml(value, n);
+
+    if (is_bare && n == 0) {
+        return;
+    }
     text_add_string(writer->out, " ");
-    if (reads_back_unquoted(writer, setting->value, setting->value_len)) {
-        text_add(writer->out, setting->value, setting->value_len);
+    if (is_bare ||
+        ((setting->shape & SHAPE_QUOTED) == 0 && reads_back_unquoted(writer->is_yaml, value, n))) {
+        text_add(writer->out, value, n);
     } else {
-        string_write(writer, setting->value, setting->value_len);
+        string_write(writer, value, n);
     }
 }
 
@@ -177,26 +224,50 @@ static bool folder_write(struct writer *writer, size_t folder_len, size_t level)
     return true;
 }
 
-static bool file_write(struct writer *writer)
+/* Copies the settings with INNER_SLASH in their names, so that those of one level sort together. */
+static bool slashes_mark(const struct settings *settings, struct settings *marked)
 {
-    if (writer->settings->n == 0) {
-        text_add_string(writer->out, "{}");
-    } else if (!folder_write(writer, 0, 1)) {
-        return false;
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *from = &settings->list[i];
+        struct setting *to =
+            settings_add(marked, from->name, from->name_len, from->value, from->value_len);
+        if (to == NULL) {
+            return false;
+        }
+        to->shape = from->shape;
+        uint32_t bit = SHAPE_SLASH;
+        for (size_t k = to->name_len; k-- > 0;) {
+            if (to->name[k] == '/') {
+                to->name[k] = (char)((to->shape & bit) != 0 ? INNER_SLASH : '/');
+                bit <<= 1;
+            }
+        }
     }
-    text_add_string(writer->out, "\n");
+    settings_sort(marked);
     return true;
+}
+
+static bool file_write(const struct settings *settings, bool is_yaml, struct text *out,
+                       struct format_error *error)
+{
+    struct settings marked = {0};
+    struct writer writer = {.settings = &marked, .is_yaml = is_yaml, .out = out, .error = error};
+    const bool ok = slashes_mark(settings, &marked) ? marked.n == 0 || folder_write(&writer, 0, 1)
+                                                    : syntax_fail_memory(error);
+
+    text_add_string(out, marked.n == 0 ? "{}\n" : "\n");
+    settings_free(&marked);
+    return ok;
 }
 
 bool syntax_write_json(const struct settings *settings, struct text *out,
                        struct format_error *error)
 {
-    return file_write(&(struct writer){.settings = settings, .out = out, .error = error});
+    return file_write(settings, false, out, error);
 }
 
 bool syntax_write_yaml(const struct settings *settings, struct text *out,
                        struct format_error *error)
 {
-    return file_write(
-        &(struct writer){.settings = settings, .is_yaml = true, .out = out, .error = error});
+    return file_write(settings, true, out, error);
 }

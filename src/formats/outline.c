@@ -2,6 +2,7 @@
 #include "formats/outline.h"
 
 #include "common/key.h"
+#include "formats/shape.h"
 #include "json/writer.h"
 
 #include <stdlib.h>
@@ -177,9 +178,10 @@ void outline_to_json(const struct outline_node *node, struct text *out)
     }
 }
 
-/* `path` holds the names above the object, each with its slash. */
-static bool flatten(const struct outline_node *object, struct text *path, struct settings *settings,
-                    struct format_error *error)
+/* `path` holds the names above the object, each with its slash. `above` has a bit for each slash of the
+ * path, the last one lowest: set if it is a part of a name. */
+static bool flatten(const struct outline_node *object, struct text *path, uint32_t above,
+                    struct settings *settings, struct format_error *error)
 {
     const size_t path_len = path->n;
     struct text text = {0};
@@ -192,9 +194,13 @@ static bool flatten(const struct outline_node *object, struct text *path, struct
         if (name->text_len > 0) {
             text_add(path, name->text, name->text_len);
         }
+        uint32_t slashes = above;
+        for (size_t k = 0; k < name->text_len; k++) {
+            slashes = name->text[k] == '/' ? slashes << 1 | 1 : slashes;
+        }
         if (value->kind == OUTLINE_OBJECT && value->n_members > 0) {
             text_add(path, "/", 1);
-            ok = flatten(value, path, settings, error);
+            ok = flatten(value, path, slashes << 1, settings, error);
             continue;
         }
         text.n = 0;
@@ -204,6 +210,9 @@ static bool flatten(const struct outline_node *object, struct text *path, struct
             text_add(&text, value->text, value->text_len);
         }
         ok = syntax_add(settings, path, &text, name->line, error);
+        if (ok) {
+            settings->list[settings->n - 1].shape = slashes * SHAPE_SLASH | outline_shape(value);
+        }
     }
     free(text.bytes);
     return ok;
@@ -217,11 +226,14 @@ bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings 
     bool ok = false;
 
     if (root != NULL && root->kind == OUTLINE_OBJECT) {
-        ok = flatten(root, &path, settings, cursor->error);
+        ok = flatten(root, &path, 0, settings, cursor->error);
     } else if (root != NULL) {
         syntax_fail(cursor->error, root->line,
                     "expected names with values at the top level, but found %s",
-                    root->kind == OUTLINE_ARRAY ? "an array" : "a single value");
+                    root->kind == OUTLINE_ARRAY ? "an array"
+                    : root->is_bare && strchr(root->text, ':') != NULL
+                        ? "a single value; a colon needs a space after it"
+                        : "a single value");
     }
     free(path.bytes);
     outline_free(&outline);

@@ -19,6 +19,7 @@ struct outline_member {
 
 struct outline_node {
     enum outline_kind kind;
+    bool is_bare; /* A scalar of YAML without quotes */
     size_t line;
     struct outline_member *members;
     size_t n_members;
@@ -57,6 +58,8 @@ bool outline_check_depth(const struct outline *outline, size_t depth);
 size_t outline_literal_length(const char *text);
 /* Appends the node as JSON without blanks. */
 void outline_to_json(const struct outline_node *node, struct text *out);
+/* What the writers must be told to give this value back as it is: SHAPE_QUOTED, SHAPE_BARE or 0. */
+uint32_t outline_shape(const struct outline_node *value);
 /* Parses a file and adds its settings. */
 bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings *settings);
 

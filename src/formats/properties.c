@@ -2,6 +2,7 @@
  * which means the same to readers of Latin-1 and of UTF-8. */
 #include "formats/unicode.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,17 +47,31 @@ static bool property_read(struct cursor *cursor, struct text *name, struct text 
     if (cursor_take(cursor, "=") || cursor_take(cursor, ":")) {
         blanks_skip(cursor);
     }
+    const char *at = cursor->at;
+    if (isupper((unsigned char)at[0]) && strncmp(at + 1, ":\\", 2) == 0 &&
+        isalnum((unsigned char)at[3])) {
+        return syntax_fail(cursor->error, cursor->line,
+                           "this path would lose its backslashes; write each as \\\\ or /");
+    }
     return cursor_check_debris(cursor) && part_read(cursor, "\\\n", value);
 }
 
 bool syntax_read_properties(struct cursor *cursor, struct settings *settings)
 {
     struct text name = {0}, value = {0};
+    size_t separator = 0; /* Its line. To Spring, what follows may be for another profile */
     bool ok = true;
 
     do {
+        if (settings->n > 0 &&
+            (strncmp(cursor->at, "#---\n", 5) == 0 || strncmp(cursor->at, "!---\n", 5) == 0)) {
+            separator = cursor->line;
+        }
         blanks_skip(cursor);
-        if (*cursor->at != '\0' && strchr("#!\n", *cursor->at) == NULL) {
+        if (separator != 0 && cursor_take(cursor, "spring.config.activate.")) {
+            ok = syntax_fail(cursor->error, separator,
+                             "a second document begins; put each in a file of its own");
+        } else if (*cursor->at != '\0' && strchr("#!\n", *cursor->at) == NULL) {
             const size_t line = cursor->line;
             ok = cursor_check_line(cursor) && property_read(cursor, &name, &value) &&
                  syntax_add(settings, &name, &value, line, cursor->error);

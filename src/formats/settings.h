@@ -9,7 +9,8 @@
 struct setting {
     char *name, *value; /* Any bytes, each followed by a NUL */
     size_t name_len, value_len;
-    size_t line; /* In its file, from 1 on; 0: none */
+    size_t line;    /* In its file, from 1 on; 0: none */
+    uint32_t shape; /* See shape.h */
 };
 
 /* Begins as zeros. */

@@ -44,6 +44,10 @@ static bool parser_fail(const struct reader *reader)
         return syntax_fail(place.error, place.line,
                            "YAML allows no tab in indentation; use spaces");
     }
+    if (strstr(parser->problem, "cannot start any token") != NULL) {
+        return syntax_fail(place.error, place.line,
+                           "quote a value that begins with @, %%, ` or a tab");
+    }
     if (parser->context == NULL) {
         return syntax_fail(place.error, place.line, "%s; check the indentation, or quote the value",
                            parser->problem);
@@ -151,9 +155,14 @@ static const struct outline_node *scalar_read(const struct reader *reader)
     const char *colon = strstr(text, ":" SYNTAX_NBSP);
     struct cursor place = *reader->cursor;
     place.at = colon != NULL ? colon + 1 : text + (*text == '-');
-    return cursor_check_debris(&place)
-               ? outline_node_new(reader->outline, plain_kind(text, n), text, n)
-               : NULL;
+    struct outline_node *node =
+        cursor_check_debris(&place)
+            ? outline_node_new(reader->outline, plain_kind(text, n), text, n)
+            : NULL;
+    if (node != NULL) {
+        node->is_bare = true;
+    }
+    return node;
 }
 
 static bool merge(const struct reader *reader, struct outline_node *object,

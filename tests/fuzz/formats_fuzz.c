@@ -53,7 +53,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (data[i] == '|' && value <= name) {
             value = i + 1;
         } else if (data[i] == '|') {
-            settings_add(&settings, data + name, value - 1 - name, data + value, i - value);
+            struct setting *setting =
+                settings_add(&settings, data + name, value - 1 - name, data + value, i - value);
+            assert(setting != NULL);
+            setting->shape = data[name]; /* A value may change and keep its flags */
             name = i + 1;
         }
     }

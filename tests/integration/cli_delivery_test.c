@@ -279,17 +279,19 @@ static void the_cache_serves_without_a_cluster_and_never_leads_back(void **state
     run(0, "", TIERKV "sync c c --cache cache");
     put("c/a", "bad");
     run(1, "--check failed", TIERKV "sync c c --cache cache --check false");
+    run(0, "first", TIERKV "exec c --follow --cache early --check 'test $A != bad' -- printenv A");
+    run(0, "is no cache", "echo mine >own; " TIERKV "exec c --cache own -- grep mine own");
     /* Beside this cache every node seems to lag. */
     run(0, "older than the delivered",
         "sed 's/\"revision\":/&999/' cache >ahead; " TIERKV "sync c c2 --cache ahead");
     expect("c2/a", "good\xff");
 
     cluster_kill(cluster);
-    run(0, "warning: using revision", TIERKV "exec c --cache cache -- printenv A >a");
+    run(0, "warning: using revision", TIERKV "-t 100ms exec c --cache cache -- printenv A >a");
     expect("a", "good\xff\n");
-    run(3, "older than the delivered", TIERKV "sync c c --cache early");
-    run(3, "other prefixes", TIERKV "sync other c --cache cache");
-    run(3, "damaged", "head -c 70 cache >cut; " TIERKV "sync c c --cache cut");
+    run(3, "older than the delivered", TIERKV "-t 100ms sync c c --cache early");
+    run(3, "other prefixes", TIERKV "-t 100ms sync other c --cache cache");
+    run(3, "damaged", "head -c 70 cache >cut; " TIERKV "-t 100ms sync c c --cache cut");
     expect("c/a", "good\xff");
 
     cluster_end();
@@ -308,7 +310,9 @@ static void a_follower_goes_on_after_a_restore(void **state)
     cluster_node_kill(cluster, 0);
     temp_folder_remove(cluster_directory(cluster, 0));
     cluster_node_flag(cluster, 0, "--restore=saved");
+    const pid_t early = start("exec b -- true"); /* Before any node listens */
     cluster_node_run(cluster, 0);
+    assert_int_equal(process_wait(early, WAIT_MS_MAX), 0);
     WAIT_UNTIL(has("b/a", "saved"));
     put("b/a", "later");
     WAIT_UNTIL(has("b/a", "later"));

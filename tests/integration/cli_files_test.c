@@ -54,14 +54,34 @@ static void each_format_and_a_directory_round_trip(void **state)
     expect("t put r/sub 1; t export r --to s", 6, "\"sub/raw\" cannot be a file");
 }
 
+static void types_and_nesting_come_back(void **state)
+{
+    expect(
+        "printf '%s\\n' a: '  b: \"1.10\"' '  d: 1.10' '\"a/c\":' '  k: ~' f: 'g: no' 'h: 0644' "
+        ">y.yml;"
+        "t import y.yml --into y; t export y --format yaml | diff - y.yml; t import y.yml --into y",
+        0, "0 keys\n");
+    expect("t render y --to y.json --cache y.cache; cat y.json; t diff y.json --into y", 0,
+           "\"b\": \"1.10\"");
+    expect("t render y --to z.yml --cache y.cache -e 127.0.0.1:1 -t 100ms; diff y.yml z.yml", 0,
+           "from the cache");
+    expect("echo '{\"b\":1.10}' | t import - --into y/a; t export y/a --format json", 0,
+           "\"b\": 1.10");
+    expect("t import y.yml --into y --dry-run", 0, "~ y/a/b\t");
+}
+
 static void dumps_of_other_stores_are_decoded(void **state)
 {
     expect("echo '[{\"key\":\"c/a\",\"flags\":7,\"value\":\"ZGIx\"}]' | t import -; t export c/", 0,
            "\"value\":\"db1\"");
-    expect("echo a=2 | t import - --format env --into c; t export c/", 0, "\"flags\":7");
+    expect("echo a: no | t import - --format yaml --into c; t export c/", 0, "\"flags\":7");
     expect("echo '{\"header\":{\"revision\":2},\"kvs\":[{\"key\":\"ZQ==\",\"value\":\"ZGIx\"}]}' "
            ">etcd; t import etcd; t diff etcd; t get e",
            0, "db1");
+    expect("sed s/ZQ==/L2YvYQ==/ etcd >f; t put /f/b 1; t import f --into /f --delete;"
+           "test \"$(t list /f --keys)\" = /f/a; t import f --into g; t get g/f/a",
+           0, "db1");
+    expect("t put g2 1; t export g | t import - --into h", 6, "such as \"g2\"");
     expect("sed s/value/version/ etcd | t import -", 6, "--keys-only");
     expect("printf '%16s\\xed\\xda\\x0c\\xed' '' | t import -", 6, "--from-etcd");
     expect("echo '[a]' >x.toml; t import x.toml --into c; t get c/x.toml", 0, "[a]\n");
@@ -74,6 +94,10 @@ static void a_refused_import_writes_nothing(void **state)
     expect("mkdir n; t import n --into n --delete", 6, "--allow-empty");
     expect("touch n/a; t import n --into '' --delete", 2, "--force");
     expect("yes a | tr -d '\\n' | head -c 5000 >n/big; t import n --into n", 4, "n/big");
+    expect("truncate -s 2M n/big; t import n --into n --dry-run >/dev/null", 4,
+           "n/big has 2097152");
+    expect("t import n --into n --in-steps", 4, "n/big");
+    expect("mkdir o; truncate -s 4000 o/{1..100}; t import o --into o", 0, "100 keys, ");
     expect("seq -f K%g=1 4097 >n.env; t import n.env --into n", 4, "--in-steps");
     expect("test \"$(t list n/ --keys)\" = n/kept; t import n.env --into n --in-steps", 0,
            "4097 keys, ");
@@ -111,6 +135,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_differs_is_written),
         cmocka_unit_test(each_format_and_a_directory_round_trip),
+        cmocka_unit_test(types_and_nesting_come_back),
         cmocka_unit_test(dumps_of_other_stores_are_decoded),
         cmocka_unit_test(a_refused_import_writes_nothing),
         cmocka_unit_test(imports_that_race_write_once),

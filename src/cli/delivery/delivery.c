@@ -79,8 +79,10 @@ static void cache_drop(const struct delivery *delivery)
 {
     const char *path = delivery->cli->cache;
     struct snapshot cached = {0};
-    if (path != NULL && snapshot_load(path, &delivery->prefixes, &cached) && unlink(path) == 0) {
-        fprintf(stderr, "tierkv: warning: removed the cache %s\n", path);
+    if (path != NULL && snapshot_load(path, &delivery->prefixes, &cached)) {
+        const bool is_gone = unlink(path) == 0 || truncate(path, 0) == 0;
+        fprintf(stderr, "tierkv: warning: %s the cache %s\n", is_gone ? "removed" : "cannot remove",
+                path);
     }
     snapshot_free(&cached);
 }
@@ -158,6 +160,7 @@ static int deliver(struct delivery *delivery, const struct snapshot *snapshot)
     int code = candidate_make(delivery, snapshot, &differs);
     if (code == CLI_OK && cli->cache != NULL && delivery->revision_read != 0 &&
         snapshot_save(cli->cache, &delivery->prefixes, snapshot) != CLI_OK) {
+        fputs("tierkv: warning: this state is not cached\n", stderr);
         cache_drop(delivery); /* It would lead back */
     }
     if (code == CLI_OK) {
@@ -197,7 +200,12 @@ static int round_run(struct delivery *delivery, const char *cache)
     int code = keys_read(delivery, &live);
     if (code == CLI_OK) {
         code = deliver(delivery, &live);
-    } else if (code == CLI_UNAVAILABLE && has_cache) {
+    }
+    /* A bad value must not keep a service from starting again. */
+    const bool lacks_start =
+        code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
+    if (has_cache && (code == CLI_UNAVAILABLE || lacks_start)) {
+        delivery->revision_read = 0; /* So that the keys are read again */
         fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
                 cached.position.revision, cache);
         code = deliver(delivery, &cached);

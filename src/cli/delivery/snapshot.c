@@ -1,16 +1,21 @@
-/* See snapshot.h. A cache is {"cluster_id":"…","revision":N,"layers":[{"prefix":…,"keys":[{"key":…,"value":…}]}]}. */
+/* See snapshot.h. A cache is {"cluster_id":"…","revision":N,"layers":[{"prefix":…,"keys":[{"key":…,"value":…,"flags":N}]}]}. */
 #include "cli/delivery/snapshot.h"
 
 #include "cli/delivery/disk.h"
 #include "cli/rows.h"
 #include "client/call.h"
 #include "client/row.h"
+#include "formats/shape.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+#define START_PAUSE_MS 250
 
 bool position_is_before(struct position a, struct position b)
 {
@@ -33,30 +38,6 @@ static uint64_t cluster_id_of(const json_t *object)
 
 /* ---- The cluster ---- */
 
-/* Sets *revision if it is 0. */
-static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
-                      struct settings *layer)
-{
-    const size_t skip = strlen(prefix);
-    const struct tierkv_row *row;
-    struct rows rows;
-    rows_open(&rows, cli, prefix, skip, *revision);
-    rows.silent = true;
-    while (rows.status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
-        if (row->key_len == 0 || row->key_len < skip) {
-            rows.status = call_fail(cli->client, TIERKV_PROTOCOL, "a key lacks the prefix");
-        } else if ((row->value_len > 0 || row->key[row->key_len - 1] != '/') &&
-                   settings_add(layer, row->key + skip, row->key_len - skip, row->value,
-                                row->value_len) == NULL) {
-            rows.status = TIERKV_NO_MEMORY;
-        }
-    }
-    const int status = rows.status;
-    *revision = *revision != 0 ? *revision : rows.revision;
-    rows_close(&rows);
-    return status;
-}
-
 /* The id is read first: a new cluster's id with an old cluster's revision could bar all later states. */
 static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot)
 {
@@ -69,8 +50,8 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct
         status = 0; /* The user anonymous may read keys, but has no /whoami */
     }
     for (size_t i = 0; i < prefixes->n && status == 0; i++) {
-        status =
-            layer_read(cli, prefixes->texts[i], &snapshot->position.revision, &snapshot->layers[i]);
+        status = rows_to_settings(cli, prefixes->texts[i], &snapshot->position.revision,
+                                  &snapshot->layers[i]);
     }
     return status;
 }
@@ -78,12 +59,17 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct
 int snapshot_read(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot)
 {
     const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms;
-    int status;
-    do { /* The history may drop the revision between two pages */
+    for (;;) {
         snapshot_free(snapshot);
-        status = snapshot_try(cli, prefixes, snapshot);
-    } while (status == TIERKV_GONE && exchange_now_ms() < until_ms);
-    return status == TIERKV_GONE ? TIERKV_UNAVAILABLE : status;
+        const int status = snapshot_try(cli, prefixes, snapshot);
+        /* The history may drop the revision between two pages. At boot, the nodes may not listen yet. */
+        const bool may_pass =
+            status == TIERKV_GONE || (status == TIERKV_UNREACHABLE && !cli->client->met);
+        if (!may_pass || exchange_now_ms() + START_PAUSE_MS >= until_ms) {
+            return status == TIERKV_GONE ? TIERKV_UNAVAILABLE : status;
+        }
+        call_sleep(cli->client, START_PAUSE_MS);
+    }
 }
 
 /* ---- The cache ---- */
@@ -99,7 +85,7 @@ static bool layer_load(const json_t *object, const char *prefix, struct settings
     for (size_t i = 0; is_good && i < json_array_size(keys); i++) {
         struct tierkv_row row = {0};
         is_good = row_read(json_array_get(keys, i), &row) == 0 && row.value != NULL &&
-                  settings_add(layer, row.key, row.key_len, row.value, row.value_len) != NULL;
+                  row_to_setting(&row, 0, layer);
         row_close(&row);
     }
     return is_good && settings_sort(layer) == NULL;
@@ -135,7 +121,7 @@ static bool layer_append(json_t *layers, const char *prefix, const struct settin
                    row_bytes_set(object, "prefix", prefix, strlen(prefix));
     for (size_t i = 0; is_good && i < layer->n; i++) {
         const struct setting *setting = &layer->list[i];
-        json_t *row = json_object();
+        json_t *row = json_pack("{sI}", "flags", (json_int_t)shape_to_flags(setting->shape));
         is_good = json_array_append_new(keys, row) == 0 &&
                   row_bytes_set(row, "key", setting->name, setting->name_len) &&
                   row_bytes_set(row, "value", setting->value, setting->value_len);
@@ -143,9 +129,27 @@ static bool layer_append(json_t *layers, const char *prefix, const struct settin
     return is_good;
 }
 
+static bool is_foreign(const char *path)
+{
+    static const char begin[] = "{\"cluster_id\":";
+    char found[sizeof(begin) - 1];
+    const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    struct stat status;
+    const ssize_t n =
+        fstat(fd, &status) == 0 && S_ISREG(status.st_mode) ? read(fd, found, sizeof(found)) : -1;
+    close(fd);
+    return n < 0 || memcmp(found, begin, (size_t)n) != 0;
+}
+
 int snapshot_save(const char *path, const struct prefixes *prefixes,
                   const struct snapshot *snapshot)
 {
+    if (is_foreign(path)) {
+        return cli_file_fail(path, "is no cache, so it is not replaced");
+    }
     json_t *root = json_pack("{so sI s[]}", "cluster_id",
                              json_sprintf("%016" PRIx64, snapshot->position.cluster_id), "revision",
                              (json_int_t)snapshot->position.revision, "layers");

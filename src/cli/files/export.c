@@ -14,25 +14,6 @@
 
 #define FILE_MODE 0600
 
-static int settings_fetch(struct cli *cli, const char *folder, struct settings *settings)
-{
-    const size_t n = strlen(folder);
-    const struct tierkv_row *row = NULL;
-    struct rows rows;
-    rows_open(&rows, cli, folder, n, cli->revision);
-    int code = rows_next(&rows, &row);
-    while (code == CLI_OK && row != NULL) {
-        const bool marks_folder =
-            row->value_len == 0 && row->key[row->key_len - 1] == '/'; /* In Consul */
-        code = marks_folder || settings_add(settings, row->key + n, row->key_len - n, row->value,
-                                            row->value_len) != NULL
-                   ? rows_next(&rows, &row)
-                   : cli_no_memory();
-    }
-    rows_close(&rows);
-    return code;
-}
-
 static int text_print(const struct format *format, const struct settings *settings)
 {
     struct format_error error;
@@ -85,7 +66,15 @@ int export_files(struct cli *cli, const char *prefix)
     }
     struct settings settings = {0};
     char *folder = cli_folder(prefix);
-    int code = folder != NULL ? settings_fetch(cli, folder, &settings) : cli_no_memory();
+    uint64_t revision = cli->revision;
+    if (folder == NULL) {
+        return cli_no_memory();
+    }
+    const int status = rows_to_settings(cli, folder, &revision, &settings);
+    int code = status == 0 ? CLI_OK : cli_report(cli, status);
+    if (code == CLI_OK && settings.n == 0) {
+        fprintf(stderr, "tierkv: warning: there is no key below \"%s\"\n", folder);
+    }
     if (code == CLI_OK) {
         code = cli->to != NULL ? directory_write(cli->to, &settings)
                                : text_print(format_named(cli->format), &settings);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define TRANSACTION_KEYS_MAX 4096
+#define SMALL_VALUE_BYTES    1024
 #define STEPS_ADVICE         "tierkv: nothing was written. --in-steps allows several transactions\n"
 
 /* One condition for each operation. It owns their keys, and the input their values. */
@@ -64,10 +65,12 @@ static int plan_add(void *context, const struct tierkv_row *own, const struct ti
     if (own != NULL ? !put_of(own, &operation) : !plan->cli->delete) {
         return CLI_OK;
     }
-    if (stored != NULL && !plan->input->has_flags) {
-        operation.flags = stored->flags;
+    if (own != NULL) {
+        operation.flags = input_flags(plan->input, own, stored);
     }
-    if (plan->cli->dry_run) {
+    if (plan->cli->dry_run && own != NULL && stored != NULL && row_equal(own, stored, false)) {
+        printf("~ %s\tonly its type, nesting or flags\n", own->key);
+    } else if (plan->cli->dry_run) {
         row_difference_print(stored, own);
     }
     char *key = plan->n < plan->capacity || plan_grow(plan) ? malloc(row->key_len + 1) : NULL;
@@ -91,6 +94,37 @@ static void plan_free(struct plan *plan)
 }
 
 /* ---- Writing ---- */
+
+/* Asks whether the cluster would take the largest value. No other refusal counts: a dry run needs no right to write. */
+static int size_check(const struct plan *plan)
+{
+    struct tierkv_client *client = plan->cli->client;
+    const struct tierkv_operation *largest = plan->operations;
+    for (size_t i = 1; i < plan->n; i++) {
+        largest =
+            plan->operations[i].value_len > largest->value_len ? &plan->operations[i] : largest;
+    }
+    char *target = NULL;
+    if (largest->value_len <= SMALL_VALUE_BYTES ||
+        call_target(client, "/key/", largest->key, largest->key_len, "?dry_run", &target) != 0) {
+        return CLI_OK;
+    }
+    const struct call call = {.method = "PUT",
+                              .target = target,
+                              .body = largest->value,
+                              .body_len = largest->value_len,
+                              .content_type = "application/octet-stream"};
+    json_t *root = NULL;
+    const int status = call_write(client, &call, &root);
+    json_decref(root);
+    free(target);
+    if (status == 0 || tierkv_client_status(client) != 413) {
+        return CLI_OK;
+    }
+    fprintf(stderr, "tierkv: nothing was written: the value of %s has %zu bytes\n",
+            (const char *)largest->key, largest->value_len);
+    return cli_report(plan->cli, status);
+}
 
 static int steps_write(const struct plan *plan, struct changes *changes)
 {
@@ -162,6 +196,7 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
     cli->level = TIERKV_LEVEL_CONSISTENT; /* Nothing guards the keys that seem equal */
     int code = input_check(cli, path, input);
     code = code == CLI_OK ? input_compare(cli, input, plan_add, &plan) : code;
+    code = code == CLI_OK && plan.n > 0 ? size_check(&plan) : code;
     code = code == CLI_OK ? plan_write(&plan, changes) : code;
     plan_free(&plan);
     return code;

@@ -6,6 +6,7 @@
 #include "cli/options.h"
 #include "client/row.h"
 #include "formats/formats.h"
+#include "formats/shape.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -90,6 +91,7 @@ static int file_parse(const struct cli *cli, const char *path, const char *bytes
         return format_fail(path, &error);
     }
     *settings = read;
+    input->has_shapes = format == format_named("json") || format == format_named("yaml");
     return CLI_OK;
 }
 
@@ -126,7 +128,8 @@ static char *joined(const char *before, const char *bytes, size_t n)
 /* False: out of memory. */
 static bool settings_take(const struct settings *settings, struct input *input)
 {
-    *input = (struct input){.rows = calloc(settings->n + 1, sizeof(*input->rows))};
+    input->rows = calloc(settings->n + 1, sizeof(*input->rows));
+    input->n = 0;
     bool good = input->rows != NULL;
     while (good && input->n < settings->n) {
         const struct setting *setting = &settings->list[input->n];
@@ -134,31 +137,53 @@ static bool settings_take(const struct settings *settings, struct input *input)
         *row = (struct tierkv_row){.key = joined("", setting->name, setting->name_len),
                                    .key_len = setting->name_len,
                                    .value = joined("", setting->value, setting->value_len),
-                                   .value_len = setting->value_len};
+                                   .value_len = setting->value_len,
+                                   .flags = shape_to_flags(setting->shape)};
         good = row->key != NULL && row->value != NULL;
     }
     return good;
 }
 
-/* Puts the folder `into` before all keys. An export gives up its own prefix for it. False: out of memory. */
-static bool keys_move(struct input *input, const char *into)
+/* Puts the folder `into` before all keys. They give up the folder `old`, if they lie in it. */
+static int keys_move(const char *path, struct input *input, const char *old, const char *into)
 {
-    char *old = cli_folder(input->prefix != NULL ? input->prefix : "");
-    free(input->prefix);
-    input->prefix = cli_folder(into);
-    bool good = old != NULL && input->prefix != NULL;
-    input->prefix_len = good ? strlen(input->prefix) : 0;
-    for (size_t i = 0; i < input->n && good; i++) {
+    const char *inside = NULL, *outside = NULL;
+    for (size_t i = 0; i < input->n; i++) {
+        const char *key = input->rows[i].key;
+        *(strncmp(key, old, strlen(old)) == 0 ? &inside : &outside) = key;
+    }
+    if (inside != NULL && outside != NULL) {
+        return cli_file_fail(path,
+                             "has keys in \"%s\" and beside it, such as \"%s\". For --into, dump "
+                             "only that folder, with its last slash",
+                             old, outside);
+    }
+    for (size_t i = 0; i < input->n; i++) {
         struct tierkv_row *row = &input->rows[i];
-        const size_t cut = strncmp(row->key, old, strlen(old)) == 0 ? strlen(old) : 0;
-        char *key = joined(input->prefix, row->key + cut, row->key_len - cut);
+        const size_t cut = inside != NULL ? strlen(old) : row->key[0] == '/';
+        char *key = joined(into, row->key + cut, row->key_len - cut);
+        if (key == NULL) {
+            return cli_no_memory();
+        }
         free(row->key);
         row->key = key;
-        row->key_len += input->prefix_len - cut;
-        good = key != NULL;
+        row->key_len += strlen(into) - cut;
     }
+    return CLI_OK;
+}
+
+/* An export names its prefix. The dump of another store does not, but may be of that very folder. */
+static int into_apply(const char *path, const char *into, bool is_foreign, struct input *input)
+{
+    char *old = cli_folder(is_foreign ? into : input->prefix != NULL ? input->prefix : "");
+    free(input->prefix);
+    input->prefix = cli_folder(into);
+    input->prefix_len = input->prefix != NULL ? strlen(input->prefix) : 0;
+    const int code = old != NULL && input->prefix != NULL
+                         ? keys_move(path, input, old, input->prefix)
+                         : cli_no_memory();
     free(old);
-    return good;
+    return code;
 }
 
 static int by_key(const void *a, const void *b)
@@ -171,8 +196,10 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     struct settings settings = {0};
     *input = (struct input){0};
     int code = path_read(cli, path, &settings, input);
-    if (code == CLI_OK && (input->rows != NULL || settings_take(&settings, input)) &&
-        (cli->into == NULL || keys_move(input, cli->into))) {
+    const bool is_dump = input->rows != NULL;
+    if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
+        code = cli->into != NULL ? into_apply(path, cli->into, is_dump && !input->is_export, input)
+                                 : CLI_OK;
         qsort(input->rows, input->n, sizeof(*input->rows), by_key);
     } else if (code == CLI_OK) {
         code = cli_no_memory();
@@ -182,6 +209,15 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
 }
 
 /* ---- Comparing ---- */
+
+uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
+                     const struct tierkv_row *stored)
+{
+    const bool keeps =
+        stored != NULL && !input->has_flags &&
+        (!input->has_shapes || (stored->flags != 0 && shape_of_flags(stored->flags) == 0));
+    return keeps ? stored->flags : own->flags;
+}
 
 /* Compares with all keys of the part's prefix. `is_whole`: also with those that the part lacks. */
 static int part_compare(struct cli *cli, const struct input *part, bool is_whole,
@@ -193,7 +229,9 @@ static int part_compare(struct cli *cli, const struct input *part, bool is_whole
     int code = rows_next(&rows, &stored);
     while (code == CLI_OK && (own < end || (is_whole && stored != NULL))) {
         const int order = own == end ? 1 : stored == NULL ? -1 : row_compare(own, stored);
-        if (order == 0 ? !row_equal(own, stored, part->has_flags) : order < 0 || is_whole) {
+        if (order == 0
+                ? !row_equal(own, stored, false) || input_flags(part, own, stored) != stored->flags
+                : order < 0 || is_whole) {
             code = differs(context, order <= 0 ? own : NULL, order >= 0 ? stored : NULL);
         }
         own += order <= 0;
@@ -211,7 +249,8 @@ static struct input part_from(const struct input *input, size_t first)
                          .n = 1,
                          .prefix = rows->key,
                          .prefix_len = rows->key_len,
-                         .has_flags = input->has_flags};
+                         .has_flags = input->has_flags,
+                         .has_shapes = input->has_shapes};
     for (; first + part.n < input->n; part.n++) {
         const struct tierkv_row *next = &rows[part.n];
         size_t n = 0;

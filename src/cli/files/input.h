@@ -9,14 +9,19 @@ struct input {
     size_t n;
     char *prefix; /* It stands for all keys that begin so. NULL: only for those that it names */
     size_t prefix_len;
-    bool is_export; /* Of tierkv export */
-    bool has_flags;
+    bool is_export;  /* Of tierkv export */
+    bool has_flags;  /* Else the flags of its rows are shapes: formats/shape.h */
+    bool has_shapes; /* They replace the stored shapes */
 };
 
 /* Follows --into and --format. "-" is standard input. An exit code; failures are reported. Call input_free() in
  * any case. */
 int input_read(const struct cli *cli, const char *path, struct input *input);
 void input_free(struct input *input);
+
+/* The flags that an import gives the key. `stored` may be NULL. */
+uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
+                     const struct tierkv_row *stored);
 
 /* Gets a key that differs. One of the two is NULL if the key is absent there. Returns an exit code. */
 typedef int input_differs(void *context, const struct tierkv_row *own,

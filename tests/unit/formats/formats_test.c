@@ -135,6 +135,7 @@ static void env_is_read_as_people_write_it(void **state)
     refuses("env", "A='\n'\nB='x\n", 3, "never closed");
     refuses("env", "A=\"x\nB=\"y\"", 1, "closing quote in line 2");
     refuses("env", "A=1\nB", 2, "NAME=value");
+    refuses("env", "A=`x y`", 1, "backtick");
     refuses("env", "A+=1", 1, "NAME=value");
     refuses("env", "=1", 1, "no name");
     refuses("env", "A=1\n\nA=2", 3, "duplicate name \"A\": line 1");
@@ -145,7 +146,10 @@ static void properties_are_read_as_java_does(void **state)
     reads("properties", "! c\\\n a.b = 1.10\nb:'x' # y \nc d\nd", "a.b=1.10|b='x' # y |c=d|d=|");
     reads("properties", "a\\ \\:=1,\\\r\n  #2\\\\\nb=\\t\\u00e9\\uD83D\\uDE00\\",
           "a :=1,#2\\|b=\té😀|");
-    refuses("properties", "a=\\\n1\nb=C:\\users", 3, "hexadecimal");
+    refuses("properties", "a=\\\n1\nb=\\users", 3, "hexadecimal");
+    refuses("properties", "a=C:\\temp", 1, "backslashes");
+    reads("properties", "a=C:\\\\temp\n#---\nb=2", "a=C:\\temp|b=2|");
+    refuses("properties", "a=1\n#---\nspring.config.activate.on-profile=dev", 2, "second document");
     refuses("properties", "a=1\n[db]\nb=2", 2, "INI");
     refuses("properties", "<<<<<<< HEAD\n", 1, "merge conflict");
 }
@@ -177,6 +181,8 @@ static void yaml_scalars_stay_as_typed(void **state)
     refuses("yaml", "a:\n\tb: 1", 2, "tab");
     refuses("yaml", "a: 1\nb: c: d", 2, "quote the value");
     refuses("yaml", "a: 1\n---\nb: 2", 2, "second document");
+    refuses("yaml", "a: @version@", 1, "begins with @");
+    refuses("yaml", "a:1", 1, "needs a space");
     refuses("yaml", "a: !vault x", 1, "tag");
     refuses("yaml", "a: {{ b }}", 1, "{{");
 }
