@@ -9,11 +9,17 @@
 
 /* ---- diff ---- */
 
+struct diff {
+    struct input input; /* Empty with --revision */
+    bool differs;
+};
+
 static int difference_print(void *context, const struct tierkv_row *before,
                             const struct tierkv_row *after)
 {
-    *(bool *)context = true;
-    row_difference_print(before, after);
+    struct diff *diff = context;
+    diff->differs = true;
+    input_difference_print(&diff->input, before, after);
     return CLI_OK;
 }
 
@@ -26,19 +32,17 @@ static int past_print(void *context, const struct tierkv_row *before,
                : difference_print(context, before, after);
 }
 
-static int file_diff(struct cli *cli, const char *path, bool *differs)
+static int file_diff(struct cli *cli, const char *path, struct diff *diff)
 {
-    struct input input;
-    int code = input_read(cli, path, &input);
-    input.has_shapes = false; /* So an export in any format equals its keys */
-    code = code == CLI_OK ? input_compare(cli, &input, difference_print, differs) : code;
-    input_free(&input);
+    int code = input_read(cli, path, &diff->input);
+    code = code == CLI_OK ? input_compare(cli, &diff->input, difference_print, diff) : code;
+    input_free(&diff->input);
     return code;
 }
 
 int cli_run_diff(struct cli *cli, char **arguments, int n)
 {
-    bool differs = false;
+    struct diff diff = {0};
     if (cli->revision == 0 && n == 0) {
         return cli_usage_error("diff needs a file, or --revision", "");
     }
@@ -51,12 +55,12 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
     }
     const struct past_range range = {.prefix = n > 0 ? arguments[0] : "",
                                      .revision = cli->revision};
-    int code = cli->revision != 0 ? past_compare(cli, &range, past_print, &differs)
-                                  : file_diff(cli, arguments[0], &differs);
+    int code = cli->revision != 0 ? past_compare(cli, &range, past_print, &diff)
+                                  : file_diff(cli, arguments[0], &diff);
     if (code == CLI_OK) {
         code = cli_print_finish();
     }
-    return code == CLI_OK && differs ? CLI_NO : code;
+    return code == CLI_OK && diff.differs ? CLI_NO : code;
 }
 
 /* ---- rollback ---- */

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define NAME_BYTES_MAX 64
+#define BOM            "\xef\xbb\xbf"
 
 /* The editor may have arguments, so a shell runs it. Paths reach the shell only as a variable. */
 #define FILE_VARIABLE  "TIERKV_EDITED"
@@ -123,10 +124,13 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
         return cli_report_errno(draft->path);
     }
     diff_show(cli->json ? stderr : stdout);
+    /* Some editors add a byte-order mark, which no diff shows. */
+    const bool had_mark = draft->old_len >= 3 && memcmp(draft->old, BOM, 3) == 0;
+    const size_t added = !had_mark && strncmp(text, BOM, 3) == 0 ? 3 : 0;
     return cli_key_write(cli, &(struct cli_key_write){.key = draft->key,
                                                       .query = "?keep",
-                                                      .body = text,
-                                                      .body_len = n,
+                                                      .body = text + added,
+                                                      .body_len = n - added,
                                                       .is_conditional = true,
                                                       .revision = draft->revision});
 }

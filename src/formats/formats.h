@@ -26,7 +26,7 @@ bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
 bool format_read(const struct format *format, const char *bytes, size_t n,
                  struct settings *ret_settings, struct format_error *ret_error);
 /* Writes sorted settings so that format_read() returns them. Else the error names the one that the format cannot
- * express. *ret_text comes from malloc. */
+ * express. Only a bare ~ or True of YAML gets JSON's spelling. *ret_text comes from malloc. */
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct format_error *ret_error);
 

@@ -1,5 +1,5 @@
 /* Writes JSON and YAML: each slash in a name opens a level. A value has no quotes if it is JSON that reads back
- * byte for byte. YAML is limited to the forms that mean the same in versions 1.1 and 1.2.
+ * byte for byte. Outside arrays, YAML has only forms that mean the same in versions 1.1 and 1.2.
  * A setting's shape overrides these guesses, as far as it still fits the value. */
 #include "formats/outline.h"
 #include "formats/shape.h"
@@ -95,11 +95,6 @@ static void string_write(const struct writer *writer, const char *text, size_t n
 /* To YAML 1.1, a number with an exponent is a string unless it has a point and the exponent has a sign. */
 static bool yaml_versions_agree(const struct outline_node *node)
 {
-    for (size_t i = 0; i < node->n_members; i++) {
-        if (!yaml_versions_agree(node->members[i].value)) {
-            return false;
-        }
-    }
     const char *rest = node->text + strspn(node->text, SYNTAX_DIGITS "-.");
     return node->kind != OUTLINE_LITERAL || (*rest != 'e' && *rest != 'E') ||
            (strchr(node->text, '.') != NULL && (rest[1] == '+' || rest[1] == '-'));
@@ -133,7 +128,7 @@ uint32_t outline_shape(const struct outline_node *value)
     const char *text = value->text;
     const size_t n = value->text_len;
 
-    if (value->is_bare) {
+    if (value->is_bare || value->kind == OUTLINE_LITERAL) {
         return is_typed_in_yaml(text, n) && !reads_back_unquoted(true, text, n) ? SHAPE_BARE : 0;
     }
     return value->kind == OUTLINE_STRING && reads_back_unquoted(false, text, n) ? SHAPE_QUOTED : 0;
@@ -175,8 +170,11 @@ static void value_write(const struct writer *writer, const struct setting *setti
         return;
     }
     text_add_string(writer->out, " ");
-    if (is_bare ||
-        ((setting->shape & SHAPE_QUOTED) == 0 && reads_back_unquoted(writer->is_yaml, value, n))) {
+    const char *literal = (setting->shape & SHAPE_BARE) != 0 ? outline_word(value, n) : NULL;
+    if (literal != NULL && !writer->is_yaml) {
+        text_add_string(writer->out, literal);
+    } else if (is_bare || ((setting->shape & SHAPE_QUOTED) == 0 &&
+                           reads_back_unquoted(writer->is_yaml, value, n))) {
         text_add(writer->out, value, n);
     } else {
         string_write(writer, value, n);

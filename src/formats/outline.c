@@ -5,6 +5,7 @@
 #include "formats/shape.h"
 #include "json/writer.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -155,6 +156,18 @@ size_t outline_literal_length(const char *text)
     return digits > 0 ? (size_t)(at - text) + digits : 0;
 }
 
+const char *outline_word(const char *text, size_t n)
+{
+    static const char *const words[] = {"", "~", "Null", "NULL", "True", "TRUE", "False", "FALSE"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
+        if (n == strlen(words[i]) && strcmp(text, words[i]) == 0) {
+            return *text == 'T' ? "true" : *text == 'F' ? "false" : "null";
+        }
+    }
+    return NULL;
+}
+
 void outline_to_json(const struct outline_node *node, struct text *out)
 {
     if (node->kind == OUTLINE_STRING) {
@@ -162,7 +175,8 @@ void outline_to_json(const struct outline_node *node, struct text *out)
     } else if (node->kind == OUTLINE_LITERAL) {
         json_put_raw(out, NULL, node->text, node->text_len);
     } else if (node->kind == OUTLINE_WORD) {
-        const char *literal = *node->text == 'T' ? "true" : *node->text == 'F' ? "false" : "null";
+        const char *literal = outline_word(node->text, node->text_len);
+        assert(literal != NULL);
         json_put_raw(out, NULL, literal, strlen(literal));
     } else {
         json_put_raw(out, NULL, node->kind == OUTLINE_ARRAY ? "[" : "{", 1);

@@ -56,6 +56,8 @@ bool outline_check_depth(const struct outline *outline, size_t depth);
 
 /* The length of the literal at the start of a string, or 0. */
 size_t outline_literal_length(const char *text);
+/* The literal that a word stands for. NULL: the text is no word. */
+const char *outline_word(const char *text, size_t n);
 /* Appends the node as JSON without blanks. */
 void outline_to_json(const struct outline_node *node, struct text *out);
 /* What the writers must be told to give this value back as it is: SHAPE_QUOTED, SHAPE_BARE or 0. */

@@ -83,7 +83,8 @@ bool syntax_read_properties(struct cursor *cursor, struct settings *settings)
     return ok;
 }
 
-/* A last blank is written as a code, so that no editor trims it. A first ` or < could pass for debris. */
+/* A last blank is written as a code, so that no editor trims it. A first ` or < could pass for debris,
+ * and C: before an escape for a path. */
 static void part_write(struct text *out, const char *bytes, size_t n, const char *special)
 {
     for (const char *at = bytes; at < bytes + n;) {
@@ -93,7 +94,8 @@ static void part_write(struct text *out, const char *bytes, size_t n, const char
             unicode_escape(out, c);
             continue;
         }
-        if (strchr(special, *begin) != NULL || (begin == bytes && strchr(" `<", *begin) != NULL)) {
+        if (strchr(special, *begin) != NULL || (begin == bytes + 1 && c == ':') ||
+            (begin == bytes && strchr(" `<", *begin) != NULL)) {
             text_add(out, "\\", 1);
         }
         text_add(out, begin, 1);

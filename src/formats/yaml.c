@@ -133,12 +133,8 @@ static bool is_marked_as_string(const yaml_event_t *scalar)
 
 static enum outline_kind plain_kind(const char *text, size_t n)
 {
-    static const char *const words[] = {"", "~", "Null", "NULL", "True", "TRUE", "False", "FALSE"};
-
-    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
-        if (strcmp(text, words[i]) == 0) {
-            return OUTLINE_WORD;
-        }
+    if (outline_word(text, n) != NULL) {
+        return OUTLINE_WORD;
     }
     return outline_literal_length(text) == n ? OUTLINE_LITERAL : OUTLINE_STRING;
 }

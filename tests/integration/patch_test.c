@@ -211,6 +211,9 @@ static void edit_never_loses_a_text(void **state)
     expect_kept("[6,");
     ask("GET", "/key/it's/$e.json?raw", NULL, NULL, 200, "[4]");
     assert_int_equal(edit("echo \ufeff[7] >$0"), 0);
+    assert_int_equal(RUN("get", "it's/$e.json"), 0);
+    assert_string_equal(ran.output, "[7]");
+    assert_int_equal(RUN("put", "it's/$e.json", "\ufeff[7]"), 0);
     assert_int_equal(edit("echo \ufeff[x] >$0"), 6);
     assert_int_equal(edit("echo 8 >$0"), 0);
 }

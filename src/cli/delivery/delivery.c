@@ -81,8 +81,8 @@ static void cache_drop(const struct delivery *delivery)
     struct snapshot cached = {0};
     if (path != NULL && snapshot_load(path, &delivery->prefixes, &cached)) {
         const bool is_gone = unlink(path) == 0 || truncate(path, 0) == 0;
-        fprintf(stderr, "tierkv: warning: %s the cache %s\n", is_gone ? "removed" : "cannot remove",
-                path);
+        fprintf(stderr, "tierkv: warning: %s the cache %s\n",
+                is_gone ? "discarded" : "cannot discard", path);
     }
     snapshot_free(&cached);
 }

@@ -68,10 +68,8 @@ static int plan_add(void *context, const struct tierkv_row *own, const struct ti
     if (own != NULL) {
         operation.flags = input_flags(plan->input, own, stored);
     }
-    if (plan->cli->dry_run && own != NULL && stored != NULL && row_equal(own, stored, false)) {
-        printf("~ %s\tonly its type, nesting or flags\n", own->key);
-    } else if (plan->cli->dry_run) {
-        row_difference_print(stored, own);
+    if (plan->cli->dry_run) {
+        input_difference_print(plan->input, stored, own);
     }
     char *key = plan->n < plan->capacity || plan_grow(plan) ? malloc(row->key_len + 1) : NULL;
     if (key == NULL) {

@@ -279,3 +279,13 @@ int input_compare(struct cli *cli, const struct input *input, input_differs *dif
     }
     return code;
 }
+
+void input_difference_print(const struct input *input, const struct tierkv_row *before,
+                            const struct tierkv_row *after)
+{
+    if (input->has_shapes && before != NULL && after != NULL && row_equal(before, after, false)) {
+        printf("~ %s\tonly its type or nesting\n", after->key);
+    } else {
+        row_difference_print(before, after);
+    }
+}

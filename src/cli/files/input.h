@@ -29,5 +29,8 @@ typedef int input_differs(void *context, const struct tierkv_row *own,
 /* Compares with the cluster. */
 int input_compare(struct cli *cli, const struct input *input, input_differs *differs,
                   void *context);
+/* As row_difference_print(), or one line with ~ if only the shapes differ. */
+void input_difference_print(const struct input *input, const struct tierkv_row *before,
+                            const struct tierkv_row *after);
 
 #endif

@@ -237,6 +237,8 @@ static void writers_quote_what_other_readers_would_change(void **state)
     writes("yaml", "a/b=1.10|a/c=[true]|d=1e3|e3=1:30|f=db:80|on=No|",
            "a:\n  b: 1.10\n  c: [true]\nd: \"1e3\"\n\"e3\": \"1:30\"\nf: db:80\n\"on\": \"No\"\n");
     writes("yaml", "<<={\"a\":1}|", "\"<<\": \"{\\\"a\\\":1}\"\n");
+    writes("yaml", "a=[1e-05]|", "a: [1e-05]\n");
+    writes("properties", "a=C:é|", NULL);
     writes("json", "", "{}\n");
 }
 
