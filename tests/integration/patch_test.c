@@ -261,7 +261,6 @@ static void *crowd_patch(void *address)
     return NULL;
 }
 
-/* Each conflict costs a revision. */
 static void the_loops_of_a_node_do_not_compete_for_a_key(void **state)
 {
     struct cluster *lone = cluster_start(1, (const char *[]){"--http-loops=16", NULL});
@@ -279,10 +278,11 @@ static void the_loops_of_a_node_do_not_compete_for_a_key(void **state)
     http_run(
         &(struct http_request){.address = address, .method = "GET", .path = "/key/crowded?meta"},
         &last);
+    const uint64_t attempts = http_metric(address, "tierkv_write_latency_seconds_count");
     cluster_stop(lone);
     free(address);
     assert_int_equal(number(&last, "version"), 1 + PATCHERS * PATCHES);
-    assert_in_range(number(&last, "revision"), PATCHERS * PATCHES, PATCHERS * (PATCHES + 2));
+    assert_in_range(attempts, PATCHERS * PATCHES, PATCHERS * (PATCHES + 2));
 }
 
 static void rivals_and_a_killed_leader_neither_lose_nor_repeat_a_patch(void **state)

@@ -284,7 +284,9 @@ void input_difference_print(const struct input *input, const struct tierkv_row *
                             const struct tierkv_row *after)
 {
     if (input->has_shapes && before != NULL && after != NULL && row_equal(before, after, false)) {
-        printf("~ %s\tonly its type or nesting\n", after->key);
+        fputs("~ ", stdout);
+        cli_print_line(after->key, after->key_len, SIZE_MAX);
+        puts("\tonly its type or nesting");
     } else {
         row_difference_print(before, after);
     }
