@@ -19,8 +19,9 @@
 /* After this time without a word from the leader, it may be out of reach for good. */
 #define LEADER_SILENT_MS 3000
 /* A leader calls an absent member with each heartbeat, but no more often than this. */
-#define RECALL_MS    100
-#define LEAVE_MS_MAX 10000
+#define RECALL_MS      100
+#define LEAVE_MS_MAX   5000 /* Of each attempt */
+#define LEAVE_ATTEMPTS 2
 
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
@@ -311,12 +312,16 @@ static void cluster_leave(struct joining *joining)
     if (*joining->endpoints == '\0' || cluster_id(joining) == 0) {
         return;
     }
-    if (node_client_leave(&joining->node_client, joining->endpoints, &node, LEAVE_MS_MAX, reason,
-                          sizeof(reason)) == 0) {
-        log_info("left the cluster", LOG_TEXT("name", node.name));
-    } else {
-        log_warning("cluster not left", LOG_TEXT("reason", reason));
+    /* The node may have won an election since its stop began, and no longer serves this request. */
+    for (int i = 0; i < LEAVE_ATTEMPTS; i++) {
+        replica_hand_over(joining->replica);
+        if (node_client_leave(&joining->node_client, joining->endpoints, &node, LEAVE_MS_MAX,
+                              reason, sizeof(reason)) == 0) {
+            log_info("left the cluster", LOG_TEXT("name", node.name));
+            return;
+        }
     }
+    log_warning("cluster not left", LOG_TEXT("reason", reason));
 }
 
 void joining_stop(struct joining *joining, bool is_final)

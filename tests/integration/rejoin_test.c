@@ -6,7 +6,9 @@
 #include "lib/test.h"
 #include "lib/wait.h"
 #include "lib/whole_file.h"
+#include "lib/wire.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -49,7 +51,8 @@ static void start(size_t n, const char *flag)
     char founders[128];
     cluster = cluster_new(n, (const char *[]){"--election-timeout=600ms", "--heartbeat=50ms",
                                               "--memory-bytes=256MiB", "--log-cache-bytes=1MiB",
-                                              "--log-compression=false", flag, NULL});
+                                              "--log-compression=false", "--drain-timeout=60s",
+                                              flag, NULL});
     snprintf(founders, sizeof(founders), "%s,%s,%s", cluster_address(cluster, 0),
              cluster_address(cluster, 1), cluster_address(cluster, 2));
     for (size_t i = 0; i < n; i++) {
@@ -217,6 +220,31 @@ static void scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data(void 
     cluster_stop(cluster);
 }
 
+static void a_node_that_is_elected_while_it_stops_still_leaves(void **state)
+{
+    static const char head[] = "PUT /key/b HTTP/1.1\r\nhost: localhost\r\ncontent-length: "
+                               "1\r\nexpect: 100-continue\r\n\r\n";
+    char byte;
+    start(4, "--leave-on-stop");
+    WAIT_UNTIL(has_role(3, "voter"));
+    const int unfinished = wire_connect(cluster_address(cluster, 3)); /* It prolongs the stop */
+    assert_true(wire_write(unfinished, head, sizeof(head) - 1));
+    assert_int_equal(read(unfinished, &byte, 1), 1);
+    cluster_node_signal(cluster, 3, SIGTERM);
+    cluster_wait_logged(cluster, 3, "event=stopping", 1);
+    const struct http_request transfer = {.method = "POST",
+                                          .address = cluster_address(cluster, 0),
+                                          .path = "/transfer",
+                                          .body = "{\"id\":\"n3\"}",
+                                          .follow = true};
+    WAIT_UNTIL(cluster_logged(cluster, 3, "state=leader") > 0 || http_status(transfer) == 200);
+    close(unfinished);
+    assert_int_equal(cluster_node_wait_exit(cluster, 3, WAIT_MS_MAX), 0);
+    WAIT_UNTIL(cluster_logged(cluster, 3, "cluster not left") > 0 || !has_role(3, ""));
+    assert_false(has_role(3, ""));
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +260,8 @@ int main(void)
         cmocka_unit_test_teardown(another_node_with_the_same_name_takes_no_place_and_says_why,
                                   cluster_teardown),
         cmocka_unit_test_teardown(scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_node_that_is_elected_while_it_stops_still_leaves,
                                   cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
