@@ -222,14 +222,15 @@ static void scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data(void 
 
 static void a_node_that_is_elected_while_it_stops_still_leaves(void **state)
 {
-    static const char head[] = "PUT /key/b HTTP/1.1\r\nhost: localhost\r\ncontent-length: "
-                               "1\r\nexpect: 100-continue\r\n\r\n";
-    char byte;
+    static const char head[] = "PUT /key/b HTTP/1.1\r\nhost: localhost\r\ncontent-length: 1\r\n"
+                               "tierkv-forward: true\r\nexpect: 100-continue\r\n\r\n";
+    char answer[sizeof("HTTP/1.1 100")] = "";
     start(4, "--leave-on-stop");
     WAIT_UNTIL(has_role(3, "voter"));
     const int unfinished = wire_connect(cluster_address(cluster, 3)); /* It prolongs the stop */
     assert_true(wire_write(unfinished, head, sizeof(head) - 1));
-    assert_int_equal(read(unfinished, &byte, 1), 1);
+    assert_true(read(unfinished, answer, sizeof(answer) - 1) > 0);
+    assert_string_equal(answer, "HTTP/1.1 100");
     cluster_node_signal(cluster, 3, SIGTERM);
     cluster_wait_logged(cluster, 3, "event=stopping", 1);
     const struct http_request transfer = {.method = "POST",
