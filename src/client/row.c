@@ -164,14 +164,7 @@ void row_close(struct tierkv_row *row)
     free(row->value);
 }
 
-bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n)
-{
-    json_t *text = json_stringn(n > 0 ? bytes : "", n);
-    return text != NULL ? json_object_set_new(object, name, text) == 0
-                        : row_base64_set(object, name, bytes, n);
-}
-
-bool row_base64_set(json_t *object, const char *name, const void *bytes, size_t n)
+static bool base64_set(json_t *object, const char *name, const void *bytes, size_t n)
 {
     char coded_name[32];
     snprintf(coded_name, sizeof(coded_name), "%s_base64", name);
@@ -179,4 +172,22 @@ bool row_base64_set(json_t *object, const char *name, const void *bytes, size_t 
     bool good = coded != NULL && json_object_set_new(object, coded_name, json_string(coded)) == 0;
     free(coded);
     return good;
+}
+
+bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n)
+{
+    json_t *text = json_stringn(n > 0 ? bytes : "", n);
+    return text != NULL ? json_object_set_new(object, name, text) == 0
+                        : base64_set(object, name, bytes, n);
+}
+
+bool row_value_set(json_t *object, const void *bytes, size_t n)
+{
+    const unsigned char *text = bytes;
+    for (size_t i = 0; i < n; i++) {
+        if (text[i] < ' ' && text[i] != '\t' && text[i] != '\n' && text[i] != '\r') {
+            return base64_set(object, "value", bytes, n);
+        }
+    }
+    return row_bytes_set(object, "value", bytes, n);
 }

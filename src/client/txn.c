@@ -118,7 +118,7 @@ static json_t *condition_make(const struct tierkv_condition *condition)
     bool good = object != NULL && row_bytes_set(object, "key", condition->key, condition->key_len);
 
     if (good && condition->field == TIERKV_FIELD_VALUE) {
-        good = row_bytes_set(object, "value", condition->value, condition->value_len);
+        good = row_value_set(object, condition->value, condition->value_len);
     } else if (good) {
         good = number_set(object, names[condition->field], condition->number);
     }
@@ -140,11 +140,7 @@ static json_t *operation_make(const struct tierkv_operation *operation)
                                                 operation->key_len);
 
     if (good && is_put) {
-        /* As text, each NUL would take six bytes. */
-        const bool is_binary =
-            operation->value_len > 0 && memchr(operation->value, 0, operation->value_len) != NULL;
-        good = (is_binary ? row_base64_set : row_bytes_set)(object, "value", operation->value,
-                                                            operation->value_len);
+        good = row_value_set(object, operation->value, operation->value_len);
     }
     if (good && operation->change == TIERKV_CHANGE_DELETE_PREFIX) {
         good = json_object_set_new(object, "prefix", json_true()) == 0;

@@ -209,6 +209,17 @@ static void keys_go_back_to_what_they_were(void **state)
     EXPECT("", 1, "", "get", "r/new");
 }
 
+static void a_rollback_takes_a_large_value_of_control_characters(void **state)
+{
+    static char value[1 << 20];
+    char revision[24];
+    memset(value, 1, sizeof(value) - 1);
+    free(RUN(0, value, "put", "control/a", "-"));
+    snprintf(revision, sizeof(revision), "%" PRIu64, put("control/a", "2") - 1);
+    EXPECT("1 key, revision ", 0, "", "rollback", "--prefix", "control/", revision);
+    EXPECT(value, 0, "", "get", "control/a");
+}
+
 /* ---- Leases and locks ---- */
 
 static void a_key_ends_with_its_lease(void **state)
@@ -454,6 +465,7 @@ int main(void)
         cmocka_unit_test(a_command_gets_key_event_and_value_as_data),
         cmocka_unit_test(a_transaction_changes_all_or_nothing),
         cmocka_unit_test(keys_go_back_to_what_they_were),
+        cmocka_unit_test(a_rollback_takes_a_large_value_of_control_characters),
         cmocka_unit_test(a_key_ends_with_its_lease),
         cmocka_unit_test(keys_and_leases_may_last_for_more_than_a_day),
         cmocka_unit_test(a_command_runs_under_a_lock_and_its_status_returns),
