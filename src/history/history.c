@@ -533,15 +533,17 @@ uint64_t history_horizon(struct history *history, uint64_t index)
     return atomic_load(&history->failing) ? 0 : atomic_load(&history->horizon);
 }
 
-void history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
+bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record)
 {
     pthread_mutex_lock(&history->mutex);
     const bool added = replaced_add(&history->replaced, index, by, revision, record);
+    const bool is_crowded = history->replaced.bytes > REPLACED_BYTES_MANY;
     pthread_mutex_unlock(&history->mutex);
     if (!added) {
         atomic_fetch_add(&history->n_replaced_lost, 1);
     }
+    return is_crowded;
 }
 
 uint64_t history_progress(const struct history *history)

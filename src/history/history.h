@@ -63,8 +63,9 @@ void history_tell(struct history *history, const struct log_place *place, uint64
 void history_begin(struct history *history, const struct history_place *from);
 /* Before an entry is applied. Returns the revision up to which the history may lack versions. */
 uint64_t history_horizon(struct history *history, uint64_t index);
-/* While it is applied: it replaces such a version (tiers/replaced.h). Its outcome is then needed. */
-void history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
+/* While it is applied: it replaces such a version (tiers/replaced.h). Its outcome is then needed.
+ * True: so many of them wait that those of another entry might be lost. */
+bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record);
 /* Grows while the history gets such versions from the engine. */
 uint64_t history_progress(const struct history *history);

@@ -7,6 +7,8 @@
 
 /* Of a list, with its records. Further versions are lost. */
 #define REPLACED_BYTES_MAX (32u << 20)
+/* Up to here, the keys of the largest delete still fit. */
+#define REPLACED_BYTES_MANY (8u << 20)
 
 struct past;
 

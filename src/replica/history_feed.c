@@ -145,7 +145,16 @@ void history_feed_applying(struct replica *replica, raft_index index)
     }
 }
 
-/* The engine has the replaced version until it flushes this entry. */
+/* The next entry waits until the history has this one. */
+static void large_note(struct replica *replica, raft_index index)
+{
+    struct history_feed *feed = &replica->history_feed;
+    feed->urgent = feed->large = index;
+    feed->large_ms = replica_now_ms(replica);
+}
+
+/* The engine has the replaced version until it flushes this entry. After a wait in vain, entries wait again only
+ * once the history has got that far: a slow disk must not hold up each of them. */
 static void replaced(void *context, const struct tiers_record *by, uint64_t revision,
                      const struct tiers_record *record)
 {
@@ -153,7 +162,10 @@ static void replaced(void *context, const struct tiers_record *by, uint64_t revi
     struct history_feed *feed = &replica->history_feed;
     history_feed_applying(replica, feed->applying);
     feed->needed = feed->applying;
-    history_replaced(feed->history, feed->applying, by, revision, record);
+    if (history_replaced(feed->history, feed->applying, by, revision, record) &&
+        feed->limit > feed->large) {
+        large_note(replica, feed->applying);
+    }
 }
 
 void history_feed_begin(struct replica *replica, raft_index index)
@@ -189,8 +201,7 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     }
     feed->limited_bytes += bytes;
     if (effects->outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
-        feed->urgent = feed->large = index;
-        feed->large_ms = replica_now_ms(replica);
+        large_note(replica, index);
     }
     if (effects->members_changed) { /* A start should know the members */
         feed->urgent = index;

@@ -30,8 +30,9 @@ struct history_feed {
     raft_index applying;  /* The present entry */
     uint64_t progress;    /* The history's, when limited_ms was set */
     raft_index urgent;    /* Up to here the engine should not wait: a member was changed */
-    raft_index large;     /* The last entry with a large outcome */
-    uint64_t large_ms;    /* When it was applied */
+    raft_index
+        large; /* The last entry with a large outcome, or after which many replaced versions waited */
+    uint64_t large_ms; /* When it was applied */
 };
 
 /* Before the Raft loop runs. Not without the log. 0, or -1: no memory or no thread. */

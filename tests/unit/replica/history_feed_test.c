@@ -2,6 +2,7 @@
 #include "replica/replica_private.h"
 
 #include "history/history.h"
+#include "history/replaced.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
 
@@ -136,6 +137,40 @@ static void only_a_large_outcome_makes_the_next_entry_wait(void **state)
     assert_false(history_feed_is_busy(replica));
 }
 
+/* An entry that writes so many keys of 256 bytes. */
+static void keys_write(struct replica *replica, raft_index index, size_t n)
+{
+    const struct state_effects effects = {.outcome = "x", .outcome_bytes = 1};
+
+    history_feed_begin(replica, index);
+    tiers_apply_begin(replica->tiers, index);
+    for (size_t i = 0; i < n; i++) {
+        const size_t key[32] = {i};
+        assert_int_equal(tiers_put(replica->tiers, TIERS_SPACE_USER, key, sizeof(key), "", 0, 0, 0,
+                                   tiers_revision_next(replica->tiers)),
+                         0);
+    }
+    tiers_apply_end(replica->tiers);
+    history_feed_applied(replica, index, 0, &effects);
+}
+
+static void many_replaced_versions_make_entries_wait_once(void **state)
+{
+    enum { MANY = REPLACED_BYTES_MANY / 256 };
+    struct replica *replica = *state;
+
+    history_begin(replica->history_feed.history,
+                  &(struct history_place){.index = 1, .revision = UINT32_MAX});
+    keys_write(replica, 2, MANY);
+    keys_write(replica, 3, 100);
+    assert_false(history_feed_is_busy(replica));
+    keys_write(replica, 4, MANY);
+    assert_true(history_feed_is_busy(replica));
+    replica->history_feed.large_ms -= 60000;
+    keys_write(replica, 5, 100);
+    assert_false(history_feed_is_busy(replica));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,6 +182,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(only_a_large_outcome_makes_the_next_entry_wait, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(many_replaced_versions_make_entries_wait_once, setup,
                                         teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
