@@ -8,8 +8,8 @@
  * A question first waits for room in the memory budget, for the answer and its text. If the answer would be larger,
  * the history tells only its size, and is asked again with more room.
  *
- * Failure: without a history, or if it begins later, the page comes without earlier versions. A revision that can
- * never have room counts as compacted: clients then list the keys again, and go on after it. */
+ * Failure: without a history, the page comes without earlier versions. A revision counts as compacted if the history
+ * lacks one of them, or if it can never have room: clients then list the keys again, and go on after it. */
 #include "front/watching_private.h"
 
 #include "base/log.h"
@@ -324,8 +324,10 @@ static void former_done(struct asking *asking, int status, const struct history_
     struct former *former = (struct former *)asking;
 
     asking->watching->n_formers_sent--;
-    if (status != 0 || changes->oldest > former->after + 1) {
+    if (status != 0) {
         former_fail(former, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
+    } else if (changes->oldest > former->after + 1) {
+        former_fail(former, HUB_COMPACTED, changes->oldest);
     } else {
         former_deliver(asking->watching, former, changes);
     }

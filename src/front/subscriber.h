@@ -16,7 +16,7 @@ struct subscriber;
 
 struct subscriber_type {
     /* There is at least one event. `previous`: if they are wanted, the version before each event. Its
-     * revision is 0 if there was none, or if the history does not know it. NULL: all are like that. */
+     * revision is 0 if there was none. NULL: all are like that, or the node keeps no history. */
     void (*deliver)(struct subscriber *subscriber, struct watch_page *page,
                     const struct watch_event *previous);
     /* Nothing more comes. The reason is one of those above, or a REPLICA_ code. `oldest` may be 0: not known. */

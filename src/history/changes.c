@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of the versions before the changes of one revision. Beyond it, they are left out. */
+/* Of the versions before the changes of one revision. Beyond it, they count as missing. */
 #define PREVIOUS_BYTES_MAX (64u << 20)
 
 struct search {
@@ -139,25 +139,46 @@ static void changes_cut(struct history_changes *changes, size_t n)
     }
 }
 
+/* A command that names a key twice may have made what it deletes. */
+static bool has_surely_replaced(const struct history_change *change)
+{
+    return change->deleted ? !change->is_repeated
+                           : change->created != 0 && change->created != change->revision;
+}
+
+/* Ends the answer before the revision of that change. If nothing is left, the history begins after it. */
+static void changes_end_before(struct history_changes *changes, size_t i)
+{
+    const uint64_t revision = changes->changes[i].revision;
+    while (i > 0 && changes->changes[i - 1].revision == revision) {
+        i--;
+    }
+    changes->upto = i > 0 ? changes->changes[i - 1].revision : changes->after;
+    changes->oldest = i > 0 ? changes->oldest : revision + 1;
+    changes_cut(changes, i);
+}
+
 static int previous_find(struct past *past, struct history_changes *changes, size_t held_bytes)
 {
     size_t bytes = 0;
     int error = 0;
     for (size_t i = 0; i < changes->n && error == 0; i++) {
         struct history_change *change = &changes->changes[i];
-        if (bytes >= changes->bytes_max && change->revision != change[-1].revision) {
-            changes->upto = change[-1].revision;
-            changes_cut(changes, i);
-        } else if (bytes < PREVIOUS_BYTES_MAX &&
-                   (change->deleted || change->created != change->revision)) {
+        if (bytes >= PREVIOUS_BYTES_MAX ||
+            (bytes >= changes->bytes_max && change->revision != change[-1].revision)) {
+            changes_end_before(changes, i);
+        } else if (change->deleted || change->created != change->revision) {
             error = past_versions(past, change->key, change->key_len, change->revision, false,
                                   previous_take, &change->previous);
             bytes += change->previous != NULL ? bytes_of(change->previous) : 0;
-            if (!may_hold(changes, held_bytes + bytes)) {
+            if (change->previous == NULL && has_surely_replaced(change)) {
+                changes_end_before(changes, i);
+            } else if (!may_hold(changes, held_bytes + bytes)) {
                 previous_drop(change);
             }
         }
     }
+    changes->lacked_bytes = changes->n > 0 ? changes->lacked_bytes : 0;
     return error;
 }
 

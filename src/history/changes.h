@@ -17,7 +17,7 @@ struct history_change {
     uint64_t created, version; /* 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
-    /* If it was asked: the version before. NULL: the key is new, or the history does not have that version */
+    /* If it was asked: the version before. NULL: the key is new */
     struct history_change *previous;
 };
 
@@ -26,8 +26,10 @@ struct history_changes {
     unsigned char from[TIERS_LONG_KEY_BYTES_MAX], to[TIERS_LONG_KEY_BYTES_MAX + 1];
     size_t from_len, to_len; /* Keys before `to`. 0: there is no end */
     uint64_t after;
-    size_t bytes_max;      /* It ends with the revision that reaches this size */
-    bool with_previous;    /* The versions before count, too */
+    size_t bytes_max; /* It ends with the revision that reaches this size */
+    /* The versions before count, too. The answer ends before a revision that lacks one. If that is the first,
+     * `oldest` is the revision after it */
+    bool with_previous;
     bool with_existence;   /* See history_change.existed */
     size_t held_bytes_max; /* Of the whole answer. 0: no limit */
     /* Not NULL: asks this instead, with bytes_max. From malloc; freed with the answer */

@@ -7,7 +7,8 @@
 
 int past_open(struct past *past, const struct archive_options *options)
 {
-    static const char *const names[PAST_SHELVES] = {"replaced", "quiet-1", "quiet-2", "quiet-3"};
+    static const char *const names[PAST_SHELVES] = {"replaced", "quiet-1", "quiet-2", "quiet-3",
+                                                    "quiet-4"};
     *past = (struct past){0};
     int error = archive_open(&past->archive, options);
     for (size_t i = 0; i < PAST_SHELVES && error == 0; i++) {
@@ -48,6 +49,7 @@ static uint64_t shelves_bytes(const struct past *past, size_t first)
 int past_restart(struct past *past, const struct history_place *place)
 {
     const int error = shelves_expire(past, 0, UINT64_MAX);
+    past->overflow = 0;
     return error == 0 ? archive_restart(&past->archive, place) : error;
 }
 
@@ -64,18 +66,23 @@ int past_keep_replaced(struct past *past, const struct archive_change *version)
 }
 
 /* The first shelf is for keys that, since they were made, had at most one write for each span of the archive. The
- * second one is for those that are too young to tell, and for deletes. */
+ * second one is for those that are too young to tell, and for deletes. Keys with more writes in a span than
+ * are kept of them come last. */
 static size_t quiet_shelf_of(const struct past *past, const struct archive_change *version,
                              uint64_t n_later)
 {
     const struct outcome_put *put = &version->entry.put;
     const uint64_t present = past->archive.writer.place.revision;
     const uint64_t writes = put->version + n_later;
-    if (put->version != 0 &&
-        (present - put->created) / writes >= present - archive_begin(&past->archive)) {
+    const uint64_t span = present - archive_begin(&past->archive);
+    const uint64_t interval = put->version != 0 ? (present - put->created) / writes : 0;
+    if (put->version != 0 && interval >= span) {
         return PAST_QUIET;
     }
-    return writes <= PAST_QUIET_VERSIONS ? PAST_QUIET + 1 : PAST_QUIET + 2;
+    if (writes <= PAST_QUIET_VERSIONS) {
+        return PAST_QUIET + 1;
+    }
+    return interval > span / PAST_QUIET_VERSIONS ? PAST_QUIET + 2 : PAST_QUIET + 3;
 }
 
 int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
@@ -136,6 +143,28 @@ static int space_make(struct past *past)
     return error == 0 ? shelf_expire(&past->shelves[PAST_REPLACED], archive_begin(archive)) : error;
 }
 
+/* How many of the archive's finished volumes are to go. */
+static size_t surplus(const struct past *past, uint64_t oldest_ms)
+{
+    const struct archive *archive = &past->archive;
+    size_t n = archive_surplus(archive, oldest_ms, shelves_bytes(past, 0));
+    while (n < archive->n_volumes && archive->volumes[n].tree.revision < past->overflow) {
+        n++;
+    }
+    return n;
+}
+
+/* Whether the volume that is being written is to go, too. Replaced versions go only with their changes. The newest
+ * changes may be undone while those alone fit. */
+static bool is_crowded(const struct past *past)
+{
+    const struct archive *archive = &past->archive;
+    return archive->writer.rows.n > 0 &&
+           (archive->writer.volume.tree.revision < past->overflow ||
+            (archive->n_volumes == 0 &&
+             shelf_bytes(&past->shelves[PAST_REPLACED]) > archive->options.bytes_max));
+}
+
 int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted)
 {
     struct archive *archive = &past->archive;
@@ -150,14 +179,10 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
     if (error == 0 && archive_disk_is_short(archive)) {
         return space_make(past);
     }
-    /* Replaced versions go only with their changes. The newest changes may be undone while those alone fit. */
-    const bool is_crowded = archive->n_volumes == 0 && archive->writer.rows.n > 0 &&
-                            shelf_bytes(&past->shelves[PAST_REPLACED]) > options->bytes_max;
-    if (error == 0 && (is_crowded || archive_is_aged(archive, now_ms))) {
+    if (error == 0 && (is_crowded(past) || archive_is_aged(archive, now_ms))) {
         error = archive_finish(archive);
     }
-    for (size_t n;
-         error == 0 && (n = archive_surplus(archive, oldest_ms, shelves_bytes(past, 0))) > 0;) {
+    for (size_t n; error == 0 && (n = surplus(past, oldest_ms)) > 0;) {
         if (archive->volumes[0].last_revision > horizon) {
             *ret_wanted = archive->volumes[n - 1].last_revision;
             break;
@@ -197,7 +222,10 @@ int past_versions(struct past *past, const void *key, size_t key_len, uint64_t b
                   archive_visit visit, void *context)
 {
     struct search search = {.before = before, .gaps = gaps, .visit = visit, .context = context};
-    uint64_t places[PAST_SHELVES] = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT64_MAX};
+    uint64_t places[PAST_SHELVES];
+    for (size_t i = 0; i < PAST_SHELVES; i++) {
+        places[i] = UINT64_MAX;
+    }
     int error = archive_versions(&past->archive, key, key_len, before, version_visit, &search);
     while (error == 0 && !search.is_over) {
         uint64_t revisions[PAST_SHELVES] = {0};

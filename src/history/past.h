@@ -17,11 +17,13 @@
 
 #define PAST_QUIET_VERSIONS 10
 
-enum { PAST_REPLACED, PAST_QUIET, PAST_SHELVES = PAST_QUIET + 3 };
+enum { PAST_REPLACED, PAST_QUIET, PAST_SHELVES = PAST_QUIET + 4 };
 
 struct past {
     struct archive archive;
     struct shelf shelves[PAST_SHELVES];
+    uint64_t
+        overflow; /* What this revision replaced had no room. So past_trim removes all up to it */
 };
 
 int past_open(struct past *past, const struct archive_options *options);

@@ -194,6 +194,7 @@ int replaced_save(const struct replaced_list *list, struct tiers *tiers,
             continue;
         }
         if (shelf_bytes(shelf) > bytes_max) {
+            past->overflow = version->until;
             ++*n_lost;
         } else if (version->record != NULL) {
             record_keep(&saving, version, version->record);

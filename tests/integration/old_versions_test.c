@@ -130,6 +130,34 @@ static void a_delete_of_most_that_the_history_holds_can_be_undone(void **state)
     cluster_stop(cluster);
 }
 
+/* Deletes more than the history holds. Returns the revision before. */
+static uint64_t too_much_delete(struct cluster *cluster)
+{
+    for (size_t i = 0; i < 400; i++) {
+        put(cluster, "gone/", i, value_of(i, VALUE_BYTES));
+    }
+    history_flood(cluster, SIZE_MAX);
+    const uint64_t before = put(cluster, "gone/new", 0, "");
+    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
+    return before;
+}
+
+static void a_revision_that_lacks_versions_counts_as_compacted(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    const uint64_t before = too_much_delete(cluster);
+    char text[160];
+    snprintf(text, sizeof(text),
+             "{\"create_request\":{\"key\":\"Zw==\",\"range_end\":\"aA==\",\"prev_kv\":true,"
+             "\"start_revision\":%" PRIu64 "}}",
+             before + 1);
+    char *events = ask(cluster, "POST", "/v3/watch", text);
+    assert_null(strstr(events, "DELETE"));
+    assert_int_equal(number_after(events, "\"compact_revision\":\""), before + 2);
+    WAIT_UNTIL(oldest_of(cluster) == before + 2);
+    cluster_stop(cluster);
+}
+
 /* Replaced versions lie in the archive, in a volume that goes just then, or in any tier. */
 static void each_write_leaves_the_version_before_it(void **state)
 {
@@ -196,6 +224,8 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(each_write_leaves_the_version_before_it, cluster_teardown),
         cmocka_unit_test_teardown(quiet_keys_keep_their_last_versions_beside_busy_ones,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_revision_that_lacks_versions_counts_as_compacted,
                                   cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
