@@ -87,7 +87,8 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
 {
     static struct changes changes;
     changes = (struct changes){.cli = cli};
-    const struct past_range range = {.prefix = prefix, .revision = revision};
+    /* Its own writes may push the revision out of the history. */
+    const struct past_range range = {.prefix = prefix, .revision = revision, .reads_first = true};
     int code = past_compare(cli, &range, difference_undo, &changes);
     code = code == CLI_OK ? changes_finish(&changes) : code;
     changes_close(&changes);

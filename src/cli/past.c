@@ -118,17 +118,27 @@ static int changes_read(struct cli *cli, struct past *past)
     return CLI_OK;
 }
 
-static int key_report(struct cli *cli, const struct tierkv_row *after, uint64_t revision,
-                      past_difference differs, void *context)
+/* Reads what these keys were at the revision, and then reports them. */
+static int keys_report(struct cli *cli, const struct tierkv_row *after, size_t n, uint64_t revision,
+                       past_difference differs, void *context)
 {
-    struct tierkv_row *before = NULL;
-    int status =
-        tierkv_get_row(cli->client, after->key, after->key_len, cli->level, revision, &before);
-    if (status != 0 && status != TIERKV_NOT_FOUND) {
-        return cli_report(cli, status);
+    struct tierkv_row **before = calloc(n, sizeof(struct tierkv_row *));
+    if (before == NULL) {
+        return cli_no_memory();
     }
-    int code = before == NULL && after->deleted ? CLI_OK : differs(context, before, after);
-    tierkv_row_free(before);
+    int code = CLI_OK;
+    for (size_t i = 0; i < n && code == CLI_OK; i++) {
+        const int status = tierkv_get_row(cli->client, after[i].key, after[i].key_len, cli->level,
+                                          revision, &before[i]);
+        code = status == 0 || status == TIERKV_NOT_FOUND ? CLI_OK : cli_report(cli, status);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (code == CLI_OK && (before[i] != NULL || !after[i].deleted)) {
+            code = differs(context, before[i], &after[i]);
+        }
+        tierkv_row_free(before[i]);
+    }
+    free(before);
     return code;
 }
 
@@ -159,8 +169,9 @@ int past_compare(struct cli *cli, const struct past_range *range, past_differenc
     }
     int code = status == 0 ? changes_read(cli, &past) : cli_report(cli, status);
     past_unite(&past);
-    for (size_t i = 0; i < past.n && code == CLI_OK; i++) {
-        code = key_report(cli, &past.rows[i], range->revision, differs, context);
+    const size_t step = range->reads_first ? past.n : 1;
+    for (size_t i = 0; i < past.n && code == CLI_OK; i += step) {
+        code = keys_report(cli, &past.rows[i], step, range->revision, differs, context);
     }
     for (size_t i = 0; i < past.n; i++) {
         free(past.rows[i].key);

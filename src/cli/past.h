@@ -13,8 +13,9 @@ typedef int (*past_difference)(void *context, const struct tierkv_row *before,
 struct past_range {
     const char *prefix;
     uint64_t revision,
-        upto;       /* Keys that were changed after `revision`, up to `upto`; 0: up to now */
-    bool keys_only; /* `after` has no value */
+        upto;         /* Keys that were changed after `revision`, up to `upto`; 0: up to now */
+    bool keys_only;   /* `after` has no value */
+    bool reads_first; /* All earlier values are in memory before the first is reported */
 };
 
 /* Calls `differs` for each of these keys, in their order. An exit code; failures are reported. */

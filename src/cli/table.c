@@ -139,7 +139,8 @@ static const char lease_details[] =
 static const char rollback_details[] =
     "The key gets the value that it had at REVISION: see tierkv history. With --prefix all keys\n"
     "that begin with KEY become what they were. Nothing is changed that somebody else has changed\n"
-    "in the meantime. More than 1000 keys are changed in several steps.\n";
+    "in the meantime. All earlier values are read into memory first. More than 1000 keys, or\n"
+    "512 KiB, are changed in several steps.\n";
 
 static const char import_details[] =
     "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined by "

@@ -1,6 +1,7 @@
 /* The commands of tierkv for configuration data, as scripts use them. */
 #include "lib/cluster.h"
 #include "lib/process.h"
+#include "lib/tap.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 #include "lib/wait.h"
@@ -218,6 +219,33 @@ static void a_rollback_takes_a_large_value_of_control_characters(void **state)
     snprintf(revision, sizeof(revision), "%" PRIu64, put("control/a", "2") - 1);
     EXPECT("1 key, revision ", 0, "", "rollback", "--prefix", "control/", revision);
     EXPECT(value, 0, "", "get", "control/a");
+}
+
+/* Two values fill a transaction. The connection stalls in the third. */
+static void a_rollback_reads_all_keys_before_it_writes(void **state)
+{
+    static char value[400000];
+    char revision[24];
+    struct process_result result;
+    memset(value, 'v', sizeof(value) - 1);
+    for (char key[] = "first/a"; key[6] <= 'c'; key[6]++) {
+        free(RUN(0, value, "put", key, "-"));
+    }
+    snprintf(revision, sizeof(revision), "%" PRIu64, put("mark", ""));
+    for (char key[] = "first/a"; key[6] <= 'c'; key[6]++) {
+        put(key, "new");
+    }
+    struct tap *tap = tap_open(cluster_address(cluster, 0), "POST /txn");
+    tap_allow(tap, sizeof(value) * 5 / 2);
+    process_run((const char *const[]){TIERKV_PATH, "-t", "1s", "-e", tap_address(tap), "rollback",
+                                      "--prefix", "first/", revision, NULL},
+                "", 0, 120000, &result);
+    assert_int_not_equal(result.status, 0);
+    assert_int_equal(tap_take_count(tap), 0);
+    free(result.output);
+    free(result.errors);
+    tap_close(tap);
+    EXPECT("3 keys, revision ", 0, "", "rollback", "--prefix", "first/", revision);
 }
 
 /* ---- Leases and locks ---- */
@@ -466,6 +494,7 @@ int main(void)
         cmocka_unit_test(a_transaction_changes_all_or_nothing),
         cmocka_unit_test(keys_go_back_to_what_they_were),
         cmocka_unit_test(a_rollback_takes_a_large_value_of_control_characters),
+        cmocka_unit_test(a_rollback_reads_all_keys_before_it_writes),
         cmocka_unit_test(a_key_ends_with_its_lease),
         cmocka_unit_test(keys_and_leases_may_last_for_more_than_a_day),
         cmocka_unit_test(a_command_runs_under_a_lock_and_its_status_returns),
