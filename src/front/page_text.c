@@ -15,6 +15,7 @@ void page_text_release(struct page_text *text)
 {
     if (text != NULL && --text->references == 0) {
         blob_release(text->blob);
+        free(text->cuts);
         free(text);
     }
 }

@@ -6,11 +6,19 @@
 #include "base/blob.h"
 #include "watch/hub.h"
 
+/* In a text, the events of this revision end at this offset, and others follow. */
+struct page_cut {
+    size_t offset;
+    uint64_t revision;
+};
+
 struct page_text {
     unsigned references;
     size_t n;
     char *bytes;
-    struct blob *blob; /* It owns the bytes, and counts them in the budget */
+    struct blob *blob;     /* It owns the bytes, and counts them in the budget */
+    struct page_cut *cuts; /* Its maker may set them, from malloc */
+    size_t n_cuts;
 
     const void *form;
     struct page_text *next; /* Another form of the same page */

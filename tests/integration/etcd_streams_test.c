@@ -99,6 +99,28 @@ static void events_keep_the_order_of_their_operations(void **state)
     EXPECT("1: e=5<4 -d<3 -b<1 -c<2 a=6");
 }
 
+static void each_revision_has_its_own_message(void **state)
+{
+    const uint64_t start = change("POST", "/key", "{\"a\":\"1\",\"b\":\"2\"}");
+    change("DELETE", "/key/a", NULL);
+    change("PUT", "/key/c", "3");
+    change("DELETE", "/key/b", NULL);
+    change("PUT", "/key/c", "4");
+    WATCH(.key = "a", .end = "z", .start = start);
+    EXPECT("0: created");
+    const char *const all[] = {"0: a=1 b=2", "0: -a", "0: c=3", "0: -b", "0: c=4"};
+    for (size_t i = 0; i < 5; i++) {
+        EXPECT(all[i]);
+        assert_int_equal(stream.revision, start + i);
+    }
+    WATCH(.key = "a", .end = "z", .start = start, .no_puts = true, .prev_kv = true);
+    watch_stream_progress(&stream);
+    EXPECT("1: created");
+    EXPECT("1: -a<1");
+    EXPECT("1: -b<2");
+    EXPECT("-1:");
+}
+
 static void progress_comes_after_all_events(void **state)
 {
     change("PUT", "/key/a", "1");
@@ -420,6 +442,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BOTH(watches_share_a_stream_and_end_one_by_one),
         BOTH(events_keep_the_order_of_their_operations),
+        TEST(each_revision_has_its_own_message, by_grpc),
         BOTH(progress_comes_after_all_events),
         TEST(progress_waits_until_a_future_start_is_next, by_grpc),
         BOTH(a_watch_begins_between_the_compaction_and_the_future),

@@ -46,25 +46,36 @@ static void event_write(struct text *text, const struct etcd_event *event)
     proto_end(text, begin);
 }
 
-static const struct watch_events_form events_form = {.event_write = event_write};
+static const struct watch_events_form events_form = {.event_write = event_write, .cuts = true};
 
 static bool has_room(struct watches *watches)
 {
     return grpc_has_room(((const struct stream *)watches)->call);
 }
 
+/* Each revision gets its own message, as from etcd unless the watch lags. go-micro reads only the first event of
+ * a message. */
 static bool answer_send(struct watches *watches, const struct etcd_watch_answer *answer)
 {
     struct grpc_call *call = ((struct stream *)watches)->call;
-    const struct etcd_header header = etcd_header_of(call->loop, answer->revision);
-    struct text *text = grpc_message_begin(call);
+    const struct page_text *events = answer->events;
+    const size_t n_cuts = events != NULL ? events->n_cuts : 0;
 
-    proto_write_header(text, &header);
-    proto_write(text, &etcd_watch_response, answer);
-    if (answer->events != NULL) {
-        grpc_message_add_blob(call, answer->events->blob);
+    for (size_t i = 0, from = 0; i <= n_cuts; i++) {
+        const struct etcd_header header =
+            etcd_header_of(call->loop, i < n_cuts ? events->cuts[i].revision : answer->revision);
+        struct text *text = grpc_message_begin(call);
+        proto_write_header(text, &header);
+        proto_write(text, &etcd_watch_response, answer);
+        if (n_cuts > 0) {
+            const size_t to = i < n_cuts ? events->cuts[i].offset : events->n;
+            text_add(text, events->bytes + from, to - from);
+            from = to;
+        } else if (events != NULL) {
+            grpc_message_add_blob(call, events->blob);
+        }
+        grpc_message_end(call);
     }
-    grpc_message_end(call);
     return true;
 }
 

@@ -1,6 +1,11 @@
 /* See watch_events.h. */
 #include "api/etcd/watch_events.h"
 
+#include <stdlib.h>
+
+/* Of a page whose text gets cuts. Each watch copies its parts. */
+#define CUT_BYTES_MAX (256u << 10)
+
 static struct kv_row kv_of(const struct watch_event *event)
 {
     struct kv_row kv = {.key = {event->key, event->key_len}, .mod_revision = event->revision};
@@ -39,6 +44,25 @@ static void events_write(const struct watch_filter *filter, const struct watch_p
     }
 }
 
+/* `cuts` has room for one at each event. Returns their number. */
+static size_t events_write_cut(const struct watch_filter *filter, const struct watch_page *page,
+                               const struct watch_event *previous, struct page_cut *cuts,
+                               struct text *text)
+{
+    struct page_cut last = {0};
+    size_t n = 0;
+
+    for (size_t next = 0; next < page->n && !text->failed;) {
+        events_write(filter, page, previous, &next, text->n + 1, text); /* One event */
+        const struct page_cut end = {text->n, page->events[next - 1].revision};
+        if (last.offset > 0 && end.offset > last.offset && end.revision > last.revision) {
+            cuts[n++] = last;
+        }
+        last = end;
+    }
+    return n;
+}
+
 struct page_text *watch_events_text(const struct watch_filter *filter, struct watch_page *page,
                                     const struct watch_event *previous)
 {
@@ -52,9 +76,25 @@ struct page_text *watch_events_text(const struct watch_filter *filter, struct wa
     if (found != NULL) {
         return found;
     }
-    (void)text_room(&text, page_text_bytes(page, filter->prev_kv ? previous : NULL));
-    events_write(filter, page, previous, &next, SIZE_MAX, &text);
-    return page_text_new(filter->budget, has_all ? page : NULL, key, &text);
+    const size_t bytes = page_text_bytes(page, filter->prev_kv ? previous : NULL);
+    const bool is_cut = filter->form->cuts && bytes <= CUT_BYTES_MAX &&
+                        page->events[0].revision < page->events[page->n - 1].revision;
+    struct page_cut *cuts = is_cut ? malloc(page->n * sizeof(*cuts)) : NULL;
+    size_t n_cuts = 0;
+    (void)text_room(&text, bytes);
+    if (cuts != NULL) {
+        n_cuts = events_write_cut(filter, page, previous, cuts, &text);
+    } else {
+        events_write(filter, page, previous, &next, SIZE_MAX, &text);
+    }
+    struct page_text *made = page_text_new(filter->budget, has_all ? page : NULL, key, &text);
+    if (made == NULL) {
+        free(cuts);
+        return NULL;
+    }
+    made->cuts = cuts;
+    made->n_cuts = n_cuts;
+    return made;
 }
 
 struct page_text *watch_events_part(const struct watch_filter *filter,

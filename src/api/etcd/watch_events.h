@@ -15,6 +15,7 @@ struct etcd_event {
 struct watch_events_form {
     /* Adds an event to those of an answer. */
     void (*event_write)(struct text *text, const struct etcd_event *event);
+    bool cuts;    /* Small texts tell where their revisions end */
     char keys[8]; /* Their addresses tell apart the texts of a page */
 };
 
