@@ -142,6 +142,23 @@ static void feed_end(struct watching *watching)
     server_watch(watching->loop, false);
 }
 
+static void sweep(struct watching *watching, uint64_t now)
+{
+    const struct loop *loop = watching->loop;
+
+    watching->sweep_ms = now + SWEEP_MS;
+    watching->swept[1] = watching->swept[0];
+    watching->swept[0] = subscriber_applied(loop);
+    if (loop == loop->server->loops) {
+        audience_sweep(loop->server->audience, now);
+    }
+}
+
+bool watching_is_outdated(const struct loop *loop, uint64_t revision)
+{
+    return revision < loop->watching->swept[1];
+}
+
 void watching_turn(struct loop *loop)
 {
     struct watching *watching = loop->watching;
@@ -156,9 +173,8 @@ void watching_turn(struct loop *loop)
     if (watching->begin_ms != 0 && now >= watching->begin_ms) {
         begin_ask(watching);
     }
-    if (now >= watching->sweep_ms && loop == loop->server->loops) {
-        watching->sweep_ms = now + SWEEP_MS;
-        audience_sweep(loop->server->audience, now);
+    if (now >= watching->sweep_ms) {
+        sweep(watching, now);
     }
     hub_run(watching->hub);
     formers_send(watching);

@@ -12,6 +12,8 @@ int watching_open(struct loop *loop);
 void watching_turn(struct loop *loop);
 /* Whether the next turn should not wait. */
 bool watching_is_due(const struct loop *loop);
+/* Whether this node had a later revision one to two seconds ago. */
+bool watching_is_outdated(const struct loop *loop, uint64_t revision);
 /* Ends all waiting requests, and later ones at once. */
 void watching_stop(struct loop *loop);
 /* Before the loop ends. */

@@ -28,7 +28,8 @@ struct watching {
     bool is_closed;    /* The loop runs no more */
     uint64_t begin_ms; /* When to ask again where the feed begins; 0: no need */
     uint64_t idle_ms;  /* Since when nobody waits */
-    uint64_t sweep_ms; /* When the first loop next sweeps the audience */
+    uint64_t sweep_ms; /* When the next sweep is due */
+    uint64_t swept[2]; /* The applied revision at the last sweep, and at the one before */
 
     /* waiting_client.c */
     uint64_t tick; /* The last one that the wheel has done */

@@ -29,6 +29,7 @@ struct kv_wait {
      * it is awaited for a few seconds first */
     bool doubts_future;
     bool reads_at_end; /* The answer has the keys even if nothing has changed */
+    bool needs_keys;   /* An empty range is answered at once, if the caller may read all of it */
 };
 
 /* Follows kv_get() or kv_range() of the present: the answer comes once a key is newer than `after`. It also

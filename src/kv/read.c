@@ -154,6 +154,25 @@ static enum kv_step watch_begin(struct kv_call *call, uint64_t after)
     return kv_go(call, watch_ended, KV_STEP_WATCH);
 }
 
+static enum kv_step first_key_fetched(struct kv_call *call)
+{
+    call->listing->wait.needs_keys = false;
+    call->listing->answers = call->fetch.rows.n == 0;
+    return look(call);
+}
+
+static enum kv_step first_key_fetch(struct kv_call *call)
+{
+    kv_attempt(call, first_key_fetch);
+    call->fetch = (struct fetch){.span = call->listing->rest,
+                                 .keep = 1,
+                                 .bytes_max = SIZE_MAX,
+                                 .avoids_value = true,
+                                 .ignores_changes = true,
+                                 .then = first_key_fetched};
+    return fetch_begin(call);
+}
+
 /* ---- One key ---- */
 
 static enum kv_step key_end(struct kv_call *call)
@@ -478,8 +497,12 @@ static enum kv_step look(struct kv_call *call)
     if (call->is_over && !call->is_confirmed && !listing->wait.reads_at_end) {
         return KV_STEP_DONE;
     }
-    return listing->answers || listing->is_key ? read_begin(call)
-                                               : watch_begin(call, listing->wait.after);
+    if (listing->answers || listing->is_key) {
+        return read_begin(call);
+    }
+    return listing->wait.needs_keys && listing->fingerprint == 0
+               ? first_key_fetch(call)
+               : watch_begin(call, listing->wait.after);
 }
 
 static enum kv_step listing_begin(struct kv_call *call)

@@ -63,6 +63,26 @@ static void when_the_time_is_over_the_index_stays(void **state)
     assert_int_equal(consul_expect("GET", path, NULL, 200, "[\"quiet/a\"]"), index);
 }
 
+static void an_empty_list_does_not_wait_with_an_outdated_index(void **state)
+{
+    struct consul_poll empty, full;
+    char path[128];
+
+    consul_expect("PUT", "/v1/kv/config/web/a", "1", 200, "true");
+    const uint64_t first = consul_expect("GET", "/v1/kv/config/all/?recurse", NULL, 404, "");
+    consul_expect("PUT", "/v1/kv/other", "1", 200, "true");
+    snprintf(path, sizeof(path), "/v1/kv/config/all/?recurse&wait=50ms&index=%llu",
+             (unsigned long long)first);
+    uint64_t index = 0;
+    WAIT_UNTIL((index = consul_expect("GET", path, NULL, 404, "")) > first);
+    consul_poll_start(&empty, "/v1/kv/config/all/?keys", index);
+    consul_poll_start(&full, "/v1/kv/config/web/?keys", first);
+    consul_expect("PUT", "/v1/kv/config/web/b", "1", 200, "true");
+    consul_poll_end(&full, 200, "config/web/b");
+    consul_expect("PUT", "/v1/kv/config/all/c", "1", 200, "true");
+    consul_poll_end(&empty, 200, "config/all/c");
+}
+
 static void a_node_that_stops_answers_who_waits(void **state)
 {
     struct consul_poll key, tree;
@@ -110,6 +130,7 @@ int main(void)
         cmocka_unit_test(who_waits_is_woken_by_a_change_of_its_keys_alone),
         cmocka_unit_test(an_index_that_is_passed_is_answered_at_once),
         cmocka_unit_test(when_the_time_is_over_the_index_stays),
+        cmocka_unit_test(an_empty_list_does_not_wait_with_an_outdated_index),
         cmocka_unit_test(a_node_that_stops_answers_who_waits),
         cmocka_unit_test(a_node_that_stops_answers_for_no_index_that_it_lacks),
         cmocka_unit_test(a_node_that_cannot_catch_up_says_why),

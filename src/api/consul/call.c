@@ -3,6 +3,7 @@
 
 #include "api/consul/answer.h"
 #include "base/clock.h"
+#include "front/watching.h"
 #include "http/call_error.h"
 #include "http/respond.h"
 #include "http/spectator.h"
@@ -31,15 +32,19 @@ void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read
     return runner;
 }
 
+/* Consul answers for an empty list once any key is newer than the index. Spring relies on that: it waits for its
+ * folders in turn, and keeps the first index of an empty one. Clients that take each new index still wait here. */
 void consul_call_run(struct runner *runner, const struct query_read *options, h2o_iovec_t key,
                      bool is_prefix)
 {
     if (options->index != 0) {
-        spectator_wait(runner, AUDIENCE_CONSUL, (struct kv_bytes){key.base, key.len}, is_prefix,
-                       &(struct kv_wait){.after = options->index,
-                                         .until_ms = clock_now_ms() + options->wait_ms,
-                                         .doubts_future = true,
-                                         .reads_at_end = true});
+        spectator_wait(
+            runner, AUDIENCE_CONSUL, (struct kv_bytes){key.base, key.len}, is_prefix,
+            &(struct kv_wait){.after = options->index,
+                              .until_ms = clock_now_ms() + options->wait_ms,
+                              .doubts_future = true,
+                              .reads_at_end = true,
+                              .needs_keys = watching_is_outdated(runner->loop, options->index)});
     }
     runner_run(runner);
 }
