@@ -139,6 +139,7 @@ static const struct rights_probe probes[] = {
 
     {"GET", "/v1/agent/self", .needs = {{.rights = RIGHT_SELF}}, .shows = "Datacenter"},
     {"GET", "/v1/agent/self", .needs = {{.rights = RIGHT_MONITOR}}, .shows = "commit_index", .filters = true},
+    {"GET", "/v1/agent/host", .needs = {{.rights = RIGHT_MONITOR}}, .shows = "hostname"},
     {"GET", "/v1/agent/members", .needs = {{.rights = RIGHT_MONITOR}}},
     {"GET", "/v1/acl/token/self", .needs = {{.rights = RIGHT_SELF}}, .shows = "\"Description\":\"probe\""},
     {.path = "/v1/status/leader"},

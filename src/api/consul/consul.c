@@ -98,6 +98,7 @@ static const struct route rows[] = {
     /* Programs that discover services ask for the data centre first, also without a token. */
     {ROUTE_AT("/v1/agent/self"),          .methods = "GET", .rights = RIGHT_SELF | RIGHT_READ | RIGHT_MONITOR,
                                           .space = GRANT_SERVICES,                   .handler = agent_self_endpoint},
+    {ROUTE_AT("/v1/agent/host"),          .methods = "GET", .rights = RIGHT_MONITOR, .handler = agent_host_endpoint},
     {ROUTE_AT("/v1/agent/members"),       .methods = "GET", .rights = RIGHT_MONITOR, .handler = agent_members_endpoint},
     {ROUTE_AT("/v1/acl/token/self"),                        .rights = RIGHT_SELF,    .handler = acl_self_endpoint},
     {ROUTE_AT("/v1/status/leader"),       .methods = "GET", .rights = RIGHTS_PUBLIC, .handler = status_leader_endpoint},

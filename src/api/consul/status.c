@@ -9,6 +9,7 @@
 #include "naming/registry.h"
 
 #include <inttypes.h>
+#include <sys/utsname.h>
 
 /* The version of Consul whose answers these are. Some clients compare it. */
 #define CONSUL_VERSION  "1.21.0"
@@ -81,6 +82,17 @@ void agent_members_endpoint(h2o_req_t *req, struct loop *loop)
     }
     naming_catalog_free(&catalog);
     answer_value(req, loop, members);
+}
+
+/* go-micro asks this to choose a live address. */
+void agent_host_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    struct utsname system = {0};
+
+    (void)uname(&system);
+    answer_value(req, loop,
+                 json_pack("{s:{s:s, s:s, s:s}}", "Host", "hostname", system.nodename, "os",
+                           "linux", "kernelArch", system.machine));
 }
 
 void datacenters_endpoint(h2o_req_t *req, struct loop *loop)

@@ -7,6 +7,7 @@
 void status_leader_endpoint(h2o_req_t *req, struct loop *loop);
 void status_peers_endpoint(h2o_req_t *req, struct loop *loop);
 void agent_self_endpoint(h2o_req_t *req, struct loop *loop);
+void agent_host_endpoint(h2o_req_t *req, struct loop *loop);
 void agent_members_endpoint(h2o_req_t *req, struct loop *loop);
 void datacenters_endpoint(h2o_req_t *req, struct loop *loop);
 

@@ -59,7 +59,7 @@ const struct generator consul_generators[] = {
     {5, "GET $catalog$block", NULL, WAITS},
     {2, "GET /v1/agent/(service/$instance|services|checks|health/service/(id/$instance|name/$service))?~(format=text)"},
     {1, "GET /v1/agent/service/$instance?hash=$hash&wait=$wait", NULL, WAITS},
-    {1, "GET /v1/(agent/self|agent/members|acl/token/self|status/leader|status/peers|catalog/datacenters)?~(pretty)"},
+    {1, "GET /v1/(agent/self|agent/host|agent/members|acl/token/self|status/leader|status/peers|catalog/datacenters)?~(pretty)"},
     {0},
 };
 /* clang-format on */
