@@ -73,6 +73,11 @@ bool networks_contain(const char *list, const char *address)
     return false;
 }
 
+bool networks_is_loopback(const char *host)
+{
+    return networks_contain(NETWORKS_LOOPBACK, host) || strcasecmp(host, "localhost") == 0;
+}
+
 void networks_address_write(const struct sockaddr *address, char ret_text[static INET6_ADDRSTRLEN])
 {
     const struct sockaddr_in *four = (const void *)address;

@@ -253,7 +253,10 @@ static enum naming_status grpc_judge(const struct probe *probe, long status, cha
     } else if (curl_easy_header(probe->transfer, "grpc-status", 0, CURLH_HEADER | CURLH_TRAILER, -1,
                                 &header) == CURLHE_OK &&
                strcmp(header->value, "0") != 0) {
-        output_add(output, "gRPC status %s", header->value);
+        output_add(output, "gRPC status %s%s", header->value,
+                   strcmp(header->value, "5") == 0    ? ": unknown service"
+                   : strcmp(header->value, "12") == 0 ? ": no grpc.health.v1 there"
+                                                      : "");
     } else if (probe->body_bytes != sizeof(serving) ||
                memcmp(probe->body, serving, sizeof(serving)) != 0) {
         output_add(output, "not serving");

@@ -17,17 +17,12 @@ bool check_rule_allows(const struct check_rule *rule, const char *address)
 
 const char *check_rule_from(const char *client, const char *own)
 {
-    return networks_contain("127.0.0.1,::1", client) ? own : client;
-}
-
-static bool is_loopback(const char *host)
-{
-    return networks_contain(NETWORKS_LOOPBACK, host) || strcasecmp(host, "localhost") == 0;
+    return networks_contain(NETWORKS_LOCALHOST, client) ? own : client;
 }
 
 bool check_rule_is_same_machine(const char *host, const char *own, const char *other_host)
 {
-    return is_loopback(other_host)
-               ? is_loopback(host)
+    return networks_is_loopback(other_host)
+               ? networks_is_loopback(host)
                : strcasecmp(host, other_host) == 0 || networks_contain(own, other_host);
 }

@@ -42,7 +42,7 @@ static void line_apply(struct catalog_txn *txn, const uint8_t *line, size_t n)
 {
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
-    struct form form = {.pool = &pool};
+    struct form form = {.pool = &pool, .client = "n"};
     line_translate(&form, line, n);
     for (size_t i = 0; i < form.steps.size && form.status == 0; i++) {
         const struct kv_change *step = &form.steps.entries[i];

@@ -1,9 +1,9 @@
 /* See access_check.h. */
 #include "api/consul/naming/access_check.h"
 
+#include "api/consul/naming/agent.h"
 #include "naming/reach.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -43,12 +43,6 @@ static bool service_permit(void *context, const char *service)
     return may_write(trial->access, services_scope(service, trial->access->name));
 }
 
-static bool is_address(const char *text)
-{
-    struct in6_addr address;
-    return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1;
-}
-
 /* The client with that address may register any service on this node later. The service then has the
  * node's address and its checks. */
 static bool prepares_for_others(const struct trial *trial, const struct naming_item *item)
@@ -56,7 +50,8 @@ static bool prepares_for_others(const struct trial *trial, const struct naming_i
     const bool is_of_node = item->kind == NAMING_NODE
                                 ? strcasecmp(item->address, item->node) != 0
                                 : item->kind == NAMING_CHECK && *item->service == '\0';
-    return is_of_node && is_address(item->node) && strcmp(item->node, trial->access->agent) != 0;
+    return is_of_node && strcmp(item->node, trial->access->agent) != 0 &&
+           naming_may_be_agent(trial->access->replica, item->node);
 }
 
 /* Members are not stored. So a step that seems to change nothing hides the member behind another node. */

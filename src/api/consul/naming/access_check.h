@@ -13,7 +13,8 @@ struct access_check {
     /* Set by the caller */
     const struct grants *grants;
     const struct client_identity *identity;
-    const char *agent; /* The client's address */
+    const struct replica *replica;
+    const char *agent; /* The client's node */
     /* After a refusal: where the identity lacks RIGHT_WRITE */
     struct scope lacking;
     char name[NAMING_ID_BYTES_MAX];

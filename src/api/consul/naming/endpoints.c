@@ -2,6 +2,7 @@
 #include "api/consul/naming/endpoints.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/naming/agent.h"
 #include "api/consul/naming/reads.h"
 #include "api/consul/naming/registration.h"
 #include "api/consul/naming/verdict.h"
@@ -30,7 +31,7 @@ void naming_catalog_get(struct naming_call *call)
 void naming_agent_get(struct naming_call *call)
 {
     const struct naming_query query = {.subject = call->route->what,
-                                       .name = naming_agent(call->req),
+                                       .name = naming_agent(call->req, call->loop),
                                        .id = *call->argument != '\0' ? call->argument : NULL};
     naming_read(call->req, call->loop, query, call->route->shape);
 }
@@ -80,22 +81,25 @@ static void agent_write(const struct naming_call *call)
 
 void naming_service_register(struct naming_call *call)
 {
-    registration_of_service(&call->form, body_of(call), naming_agent(call->req),
+    call->form.client = naming_client_address(call->req);
+    registration_of_service(&call->form, body_of(call), naming_agent(call->req, call->loop),
                             &call->loop->server->options, flag_of(call, "replace-existing-checks"));
     agent_write(call);
 }
 
 void naming_check_register(struct naming_call *call)
 {
-    registration_of_check(&call->form, body_of(call), naming_agent(call->req),
+    call->form.client = naming_client_address(call->req);
+    registration_of_check(&call->form, body_of(call), naming_agent(call->req, call->loop),
                           &call->loop->server->options);
     agent_write(call);
 }
 
 void naming_item_deregister(struct naming_call *call)
 {
-    const struct naming_item item = {
-        .kind = call->route->what, .node = naming_agent(call->req), .id = call->argument};
+    const struct naming_item item = {.kind = call->route->what,
+                                     .node = naming_agent(call->req, call->loop),
+                                     .id = call->argument};
     form_step(&call->form, NAMING_EXPECT, &item);
     form_step(&call->form, NAMING_REMOVE, &item);
     agent_write(call);
@@ -106,7 +110,7 @@ void naming_maintenance_set(struct naming_call *call)
     if (!query_has(call->req, "enable")) {
         form_fail(&call->form, 400, "Missing value for enable");
     }
-    registration_of_maintenance(&call->form, naming_agent(call->req), call->argument,
+    registration_of_maintenance(&call->form, naming_agent(call->req, call->loop), call->argument,
                                 flag_of(call, "enable") ? text_of(call, "reason") : NULL);
     agent_write(call);
 }
@@ -114,7 +118,7 @@ void naming_maintenance_set(struct naming_call *call)
 static void heartbeat_send(struct naming_call *call, uint64_t status, const char *output)
 {
     const struct naming_item report = {.kind = NAMING_CHECK,
-                                       .node = naming_agent(call->req),
+                                       .node = naming_agent(call->req, call->loop),
                                        .id = call->argument,
                                        .status = status,
                                        .output = form_output(&call->form, output)};

@@ -15,7 +15,8 @@
 #define FORM_OUTPUT_BYTES_MAX 4096
 
 struct form {
-    h2o_mem_pool_t *pool; /* Set by the caller. The rest begins as zeros */
+    h2o_mem_pool_t *pool; /* Set by the caller */
+    const char *client;   /* Its IP address, if it registers checks. The rest begins as zeros */
     int status;           /* Of HTTP; 0: no error */
     char error[512];
     H2O_VECTOR(struct kv_change) steps; /* For kv_catalog_operation() */

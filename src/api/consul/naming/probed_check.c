@@ -157,12 +157,16 @@ static const char *machine_read(struct form *form, const struct replica *replica
     return "";
 }
 
-/* To Consul's agent 0.0.0.0 and :: mean the machine of its client. Nomad's own checks rely on that. */
-static const char *target_complete(struct form *form, const char *url, const char *machine)
+/* To Consul's agent 0.0.0.0 and :: mean the machine of its client. Nomad's own checks rely on that.
+ * `member_host` is for a client on loopback, if the leader may run elsewhere: it also replaces localhost. */
+static const char *target_complete(struct form *form, const char *url, const char *member_host)
 {
+    const char *machine = member_host != NULL ? member_host : form->client;
     char *host = probe_url_part(url, CURLUPART_HOST), *text = NULL;
     CURLU *parsed = curl_url();
-    if (host != NULL && (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "[::]") == 0) &&
+    if (host != NULL &&
+        (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "[::]") == 0 ||
+         (member_host != NULL && (networks_is_loopback(host) || strcmp(host, "[::1]") == 0))) &&
         curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
         curl_url_set(parsed, CURLUPART_HOST,
                      form_print(form, strchr(machine, ':') != NULL ? "[%s]" : "%s", machine),
@@ -189,11 +193,7 @@ static void target_verify(struct form *form, const char *url, const struct check
                               : form_print(form, "%.*s", (int)strcspn(host + (*host == '['), "]"),
                                            host + (*host == '['));
     if (networks_contain("0.0.0.0/0,::/0", address) && !check_rule_allows(rule, address)) {
-        const bool is_excluded = networks_contain(rule->excluded, address);
-        form_fail(form, 400, "Invalid check: " CHECK_RULE_REFUSAL "%s", address,
-                  is_excluded ? ". The leader may run on another machine, so name an address that "
-                                "all members reach"
-                              : "");
+        form_fail(form, 400, "Invalid check: " CHECK_RULE_REFUSAL, address);
     }
     curl_free(host);
 }
@@ -202,7 +202,7 @@ bool probed_check_read(struct form *form, json_t *object, const struct http_serv
                        struct naming_item *check)
 {
     struct check_definition definition = {
-        .method = "", .headers = "", .from = check->node, .member_host = ""};
+        .method = "", .headers = "", .from = form->client, .member_host = ""};
     if (form_has(object, "HTTP")) {
         check->type = "http";
         http_read(form, object, &definition);
@@ -217,12 +217,12 @@ bool probed_check_read(struct form *form, json_t *object, const struct http_serv
     }
     numbers_read(form, object, &definition);
     server_name_read(form, object, &definition);
-    const char *excluded = networks_contain(NETWORKS_LOOPBACK, check->node)
+    const char *excluded = networks_contain(NETWORKS_LOOPBACK, form->client)
                                ? machine_read(form, options->replica, &definition)
                                : "";
     const char *networks = options->check_networks != NULL ? options->check_networks : "";
-    definition.url = target_complete(form, definition.url,
-                                     *excluded != '\0' ? definition.member_host : check->node);
+    definition.url =
+        target_complete(form, definition.url, *excluded != '\0' ? definition.member_host : NULL);
     target_verify(form, definition.url, &(struct check_rule){networks, definition.from, excluded});
     char *text = check_definition_write(&definition);
     if (text == NULL) {

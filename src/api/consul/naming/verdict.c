@@ -2,8 +2,8 @@
 #include "api/consul/naming/verdict.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/naming/agent.h"
 #include "api/consul/naming/render.h"
-#include "api/consul/naming/writes.h"
 #include "api/consul/poll.h"
 #include "http/caller.h"
 #include "http/preferences.h"
@@ -65,7 +65,7 @@ static void verdict_read(struct request *request)
     struct judgement *verdict = request->own;
     struct loop *loop = request->loop;
     h2o_req_t *req = request_take(request);
-    const char *node = naming_agent(req);
+    const char *node = naming_agent(req, loop);
     const bool is_id = verdict->is_id;
     struct naming_query query = {.subject = is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,
                                  .name = is_id ? node : verdict->service,

@@ -7,13 +7,12 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/naming/access_check.h"
+#include "api/consul/naming/agent.h"
 #include "api/consul/naming/registration.h"
 #include "api/consul/query.h"
 #include "front/caller.h"
 #include "http/request.h"
 #include "naming/registry.h"
-
-#include <arpa/inet.h>
 
 #define ATTEMPTS_MAX 8
 
@@ -30,27 +29,6 @@ struct writing {
     void (*bound)(struct request *request);
     void *own; /* The request's, which comes back */
 };
-
-const char *naming_agent(h2o_req_t *req)
-{
-    union {
-        struct sockaddr any;
-        struct sockaddr_in four;
-        struct sockaddr_in6 six;
-        struct sockaddr_storage room;
-    } peer = {.room = {0}};
-    char *text = h2o_mem_alloc_pool(&req->pool, INET6_ADDRSTRLEN);
-    req->conn->callbacks->get_peername(req->conn, &peer.any);
-    if (peer.any.sa_family == AF_INET) {
-        return inet_ntop(AF_INET, &peer.four.sin_addr, text, INET6_ADDRSTRLEN);
-    }
-    if (peer.any.sa_family != AF_INET6) {
-        return ""; /* The client is gone. No node has this name */
-    }
-    const struct in6_addr *six = &peer.six.sin6_addr;
-    return IN6_IS_ADDR_V4MAPPED(six) ? inet_ntop(AF_INET, six->s6_addr + 12, text, INET6_ADDRSTRLEN)
-                                     : inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
-}
 
 static void refusal_explain(struct form *form, size_t step, enum naming_refusal refusal)
 {
@@ -242,7 +220,8 @@ static struct access_check permit_of(const struct request *request)
 {
     return (struct access_check){.grants = loop_grants(request->loop),
                                  .identity = &request->caller->identity,
-                                 .agent = naming_agent(request->req)};
+                                 .agent = naming_agent(request->req, request->loop),
+                                 .replica = request->loop->server->options.replica};
 }
 
 /* False: the request was answered, or begins again later. */
@@ -322,7 +301,8 @@ void naming_session_bind(struct request *request, uint64_t lease,
         .form.pool = &req->pool, .lease = lease, .bound = bound, .own = request->own};
     request->own = writing;
     registration_of_session(&writing->form, form_parse(&writing->form, req->entity),
-                            naming_agent(req), request->loop->server->options.name, lease);
+                            naming_agent(req, request->loop), request->loop->server->options.name,
+                            lease);
     form_release(&writing->form);
     if (writing->form.steps.size > 0) {
         session_checks_verify(request, &writing->form);

@@ -5,10 +5,6 @@
 #include "api/consul/naming/form.h"
 #include "front/request.h"
 
-/* The client's IP address: there are no agents, so it names the node of all that the client registers. In
- * the request's pool. */
-const char *naming_agent(h2o_req_t *req);
-
 /* Answers the form's error, or carries out its steps. Success is `true`, or an empty answer. */
 void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true);
 /* For a session whose lease was just made: binds it to the node and the checks that the request's body
