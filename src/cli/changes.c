@@ -1,6 +1,7 @@
 /* See changes.h. */
 #include "cli/changes.h"
 
+#include "cli/key.h"
 #include "client/call.h"
 #include "client/row.h"
 
@@ -36,8 +37,13 @@ int changes_finish(struct changes *changes)
     if (changes->n == 0) {
         return CLI_OK;
     }
-    int status = tierkv_txn(changes->cli->client, changes->conditions, changes->n_conditions,
-                            changes->operations, changes->n, &changes->revision);
+    struct tierkv_client *client = changes->cli->client;
+    const uint64_t *present = changes->n_conditions > 0 ? &changes->conditions[0].number : NULL;
+    const int status =
+        changes->bytes > CHANGES_BYTES_MAX /* It is one large value */
+            ? changes_put_alone(client, changes->operations, present, &changes->revision)
+            : tierkv_txn(client, changes->conditions, changes->n_conditions, changes->operations,
+                         changes->n, &changes->revision);
     changes->total += status == 0 ? changes->n : 0;
     const int code =
         status == 0 ? CLI_OK : changes_fail(changes->cli, status, changes->operations, changes->n);
@@ -49,9 +55,9 @@ int changes_finish(struct changes *changes)
 }
 
 int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
-                      uint64_t *ret_revision)
+                      const uint64_t *present, uint64_t *ret_revision)
 {
-    char query[128], *target = NULL;
+    char query[128], condition[CLI_CONDITION_BYTES], *target = NULL;
     json_t *root = NULL;
     int n = snprintf(query, sizeof(query), "?flags=%" PRIu64, operation->flags);
     if (operation->lease != 0) {
@@ -63,15 +69,17 @@ int changes_put_alone(struct tierkv_client *client, const struct tierkv_operatio
     if (status != 0) {
         return status;
     }
-    status = call_write(client,
-                        &(struct call){.method = "PUT",
-                                       .target = target,
-                                       .body = operation->value,
-                                       .body_len = operation->value_len,
-                                       .content_type = "application/octet-stream",
-                                       .write = true,
-                                       .once = true},
-                        &root);
+    status = call_write(
+        client,
+        &(struct call){.method = "PUT",
+                       .target = target,
+                       .body = operation->value,
+                       .body_len = operation->value_len,
+                       .content_type = "application/octet-stream",
+                       .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
+                       .write = true,
+                       .once = true},
+        &root);
     free(target);
     if (status == 0) {
         *ret_revision = row_number(root, "revision");
@@ -80,24 +88,10 @@ int changes_put_alone(struct tierkv_client *client, const struct tierkv_operatio
     return status;
 }
 
-static int large_put(struct changes *changes, const struct tierkv_operation *operation)
-{
-    int code = changes_finish(changes);
-    if (code != CLI_OK) {
-        return code;
-    }
-    int status = changes_put_alone(changes->cli->client, operation, &changes->revision);
-    changes->total += status == 0 ? 1 : 0;
-    return status == 0 ? CLI_OK : cli_report(changes->cli, status);
-}
-
 int changes_add(struct changes *changes, const struct tierkv_operation *operation,
                 const uint64_t *present)
 {
     size_t bytes = operation->key_len + operation->value_len;
-    if (operation->value_len > CHANGES_BYTES_MAX && present == NULL) {
-        return large_put(changes, operation);
-    }
     int code = changes->n == CHANGES_MAX || changes->bytes + bytes > CHANGES_BYTES_MAX
                    ? changes_finish(changes)
                    : CLI_OK;

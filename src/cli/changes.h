@@ -26,7 +26,7 @@ int changes_add(struct changes *changes, const struct tierkv_operation *operatio
 int changes_finish(struct changes *changes);
 /* Sets one key, without JSON, which would make a large value too large for the server. 0 or a TIERKV_ code. */
 int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
-                      uint64_t *ret_revision);
+                      const uint64_t *present, uint64_t *ret_revision);
 /* Reports the TIERKV_ code of a transaction with these operations. Returns the exit code. */
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
                  size_t n);

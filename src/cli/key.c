@@ -8,26 +8,30 @@
 #include <stdlib.h>
 #include <string.h>
 
+const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES])
+{
+    snprintf(room, CLI_CONDITION_BYTES, "If-Match: \"%" PRIu64 "\"", revision);
+    return revision != 0 ? room : "If-None-Match: *";
+}
+
 int cli_key_write(struct cli *cli, const struct cli_key_write *write)
 {
-    char condition[48] = "If-None-Match: *", *target = NULL;
+    char condition[CLI_CONDITION_BYTES], *target = NULL;
     json_t *root = NULL;
 
-    if (write->revision != 0) {
-        snprintf(condition, sizeof(condition), "If-Match: \"%" PRIu64 "\"", write->revision);
-    }
     int status =
         call_target(cli->client, "/key/", write->key, strlen(write->key), write->query, &target);
     if (status == 0) {
-        const struct call call = {.method = write->is_patch ? "PATCH" : "PUT",
-                                  .target = target,
-                                  .body = write->body,
-                                  .body_len = write->body_len,
-                                  .content_type = write->is_patch ? "application/merge-patch+json"
-                                                                  : "application/octet-stream",
-                                  .header = write->is_conditional ? condition : NULL,
-                                  .once = true,
-                                  .write = true};
+        const struct call call = {
+            .method = write->is_patch ? "PATCH" : "PUT",
+            .target = target,
+            .body = write->body,
+            .body_len = write->body_len,
+            .content_type =
+                write->is_patch ? "application/merge-patch+json" : "application/octet-stream",
+            .header = write->is_conditional ? cli_key_condition(write->revision, condition) : NULL,
+            .once = true,
+            .write = true};
         status = call_write(cli->client, &call, &root);
     }
     const int code = status == 0 ? cli_print_revision(row_number(root, "revision"), cli->json)

@@ -1,4 +1,4 @@
-/* Requests on one key that libtierkv does not offer. All return an exit code; failures are reported. */
+/* Requests on one key that libtierkv does not offer. They return an exit code; failures are reported. */
 #ifndef TIERKV_CLI_KEY_H
 #define TIERKV_CLI_KEY_H
 
@@ -15,6 +15,10 @@ struct cli_key_write {
     bool is_conditional;
     uint64_t revision; /* Which the key must then have; 0: it must be absent */
 };
+
+#define CLI_CONDITION_BYTES 48
+/* Returns the header which demands that the key has this revision; 0: that it is absent. */
+const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES]);
 
 /* Prints the new revision. */
 int cli_key_write(struct cli *cli, const struct cli_key_write *write);

@@ -181,13 +181,13 @@ bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n
                         : base64_set(object, name, bytes, n);
 }
 
-bool row_value_set(json_t *object, const void *bytes, size_t n)
+bool row_compact_set(json_t *object, const char *name, const void *bytes, size_t n)
 {
     const unsigned char *text = bytes;
     for (size_t i = 0; i < n; i++) {
         if (text[i] < ' ' && text[i] != '\t' && text[i] != '\n' && text[i] != '\r') {
-            return base64_set(object, "value", bytes, n);
+            return base64_set(object, name, bytes, n);
         }
     }
-    return row_bytes_set(object, "value", bytes, n);
+    return row_bytes_set(object, name, bytes, n);
 }

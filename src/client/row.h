@@ -35,6 +35,6 @@ int row_bytes_read(const json_t *object, const char *name, char **ret_bytes, siz
 /* Adds bytes under `name`, or under NAME_base64 if they are not UTF-8. False: out of memory. */
 bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n);
 /* For a request: also takes Base64 for text with control characters, each of which would take six bytes. */
-bool row_value_set(json_t *object, const void *bytes, size_t n);
+bool row_compact_set(json_t *object, const char *name, const void *bytes, size_t n);
 
 #endif

@@ -115,10 +115,11 @@ static json_t *condition_make(const struct tierkv_condition *condition)
                                         [TIERKV_FIELD_LEASE] = "lease",
                                         [TIERKV_FIELD_TOKEN] = "token"};
     json_t *object = json_object();
-    bool good = object != NULL && row_bytes_set(object, "key", condition->key, condition->key_len);
+    bool good =
+        object != NULL && row_compact_set(object, "key", condition->key, condition->key_len);
 
     if (good && condition->field == TIERKV_FIELD_VALUE) {
-        good = row_value_set(object, condition->value, condition->value_len);
+        good = row_compact_set(object, "value", condition->value, condition->value_len);
     } else if (good) {
         good = number_set(object, names[condition->field], condition->number);
     }
@@ -136,11 +137,11 @@ static json_t *operation_make(const struct tierkv_operation *operation)
     bool is_put = operation->change == TIERKV_CHANGE_PUT;
     json_t *object = json_object();
     char ttl[32];
-    bool good = object != NULL && row_bytes_set(object, is_put ? "put" : "delete", operation->key,
-                                                operation->key_len);
+    bool good = object != NULL && row_compact_set(object, is_put ? "put" : "delete", operation->key,
+                                                  operation->key_len);
 
     if (good && is_put) {
-        good = row_value_set(object, operation->value, operation->value_len);
+        good = row_compact_set(object, "value", operation->value, operation->value_len);
     }
     if (good && operation->change == TIERKV_CHANGE_DELETE_PREFIX) {
         good = json_object_set_new(object, "prefix", json_true()) == 0;

@@ -235,7 +235,7 @@ static void a_rollback_reads_all_keys_before_it_writes(void **state)
     for (char key[] = "first/a"; key[6] <= 'c'; key[6]++) {
         put(key, "new");
     }
-    struct tap *tap = tap_open(cluster_address(cluster, 0), "POST /txn");
+    struct tap *tap = tap_open(cluster_address(cluster, 0), "then\":[");
     tap_allow(tap, sizeof(value) * 5 / 2);
     process_run((const char *const[]){TIERKV_PATH, "-t", "1s", "-e", tap_address(tap), "rollback",
                                       "--prefix", "first/", revision, NULL},

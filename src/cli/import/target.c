@@ -79,7 +79,7 @@ static int operations_send(struct target *target, const struct tierkv_operation 
         n == 1 && operations->change == TIERKV_CHANGE_PUT && operations->lease <= INT64_MAX;
     uint64_t revision;
     for (;;) {
-        int status = alone ? changes_put_alone(client, operations, &revision)
+        int status = alone ? changes_put_alone(client, operations, NULL, &revision)
                            : tierkv_txn(client, NULL, 0, operations, n, &revision);
         if (!retry_helps(status)) {
             retry_reset(&target->retry);
