@@ -3,7 +3,8 @@
 
 #include <errno.h>
 
-#define QUIET_SHARE 8
+#define QUIET_SHARE  8
+#define QUIET_FACTOR UINT64_C(10)
 
 int past_open(struct past *past, const struct archive_options *options)
 {
@@ -66,14 +67,12 @@ int past_keep_replaced(struct past *past, const struct archive_change *version)
 }
 
 /* The first shelf is for keys that, since they were made, had at most one write for each span of the archive. The
- * second one is for those that are too young to tell, and for deletes. Keys with more writes in a span than
- * are kept of them come last. */
+ * second one is for those with too few writes to tell. The third one allows QUIET_FACTOR times either. */
 static size_t quiet_shelf_of(const struct past *past, const struct archive_change *version,
-                             uint64_t n_later)
+                             uint64_t writes)
 {
     const struct outcome_put *put = &version->entry.put;
     const uint64_t present = past->archive.writer.place.revision;
-    const uint64_t writes = put->version + n_later;
     const uint64_t span = present - archive_begin(&past->archive);
     const uint64_t interval = put->version != 0 ? (present - put->created) / writes : 0;
     if (put->version != 0 && interval >= span) {
@@ -82,13 +81,15 @@ static size_t quiet_shelf_of(const struct past *past, const struct archive_chang
     if (writes <= PAST_QUIET_VERSIONS) {
         return PAST_QUIET + 1;
     }
-    return interval > span / PAST_QUIET_VERSIONS ? PAST_QUIET + 2 : PAST_QUIET + 3;
+    return interval > span / QUIET_FACTOR || writes <= QUIET_FACTOR * PAST_QUIET_VERSIONS
+               ? PAST_QUIET + 2
+               : PAST_QUIET + 3;
 }
 
-int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
+int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t writes,
                     uint64_t ended_ms)
 {
-    const size_t own = quiet_shelf_of(past, version, n_later);
+    const size_t own = quiet_shelf_of(past, version, writes);
     const uint64_t most = past->archive.options.bytes_max / QUIET_SHARE;
     const uint64_t bytes = version->key_len + version->entry.op.value_len;
     const uint64_t quieter = shelves_bytes(past, PAST_QUIET) - shelves_bytes(past, own);

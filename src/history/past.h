@@ -35,8 +35,8 @@ uint64_t past_bytes(const struct past *past);
 
 /* Keeps a version that a change of the archive replaces, or is about to. */
 int past_keep_replaced(struct past *past, const struct archive_change *version);
-/* Keeps a version that ended at that time and has `n_later` after it, if its key is quiet enough. */
-int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
+/* Keeps a version that ended at that time, if its key is quiet enough. That has had so many writes, at least one. */
+int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t writes,
                     uint64_t ended_ms);
 /* Makes what was kept durable, and lets past_versions find it. */
 int past_sync(struct past *past);

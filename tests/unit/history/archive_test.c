@@ -468,7 +468,25 @@ static void what_is_too_old_goes(void **unused)
     end();
 }
 
-/* Changes a byte of the volume. */
+static void it_begins_after_a_revision_whose_replaced_versions_had_no_room(void **unused)
+{
+    (void)unused;
+    begin();
+    past.archive.options.bytes_max = UINT64_MAX;
+    while (past.archive.n_volumes < 3 || past.archive.writer.rows.n == 0) {
+        story_go_on(&story);
+        archive_feed();
+    }
+    const uint64_t second_end = past.archive.volumes[1].last_revision;
+    past.overflow = past.archive.volumes[0].last_revision + 1;
+    trim(STORY_TIME_MS);
+    assert_int_equal(archive_begin(&past.archive), second_end);
+    past.overflow = past.archive.writer.place.revision;
+    trim(STORY_TIME_MS);
+    assert_int_equal(archive_begin(&past.archive), past.overflow);
+    end();
+}
+
 static bool existed(const struct history_change *change)
 {
     char key[40];
@@ -508,6 +526,7 @@ static void it_tells_whether_a_key_existed_although_a_command_has_changed_it_twi
     end();
 }
 
+/* Changes a byte of the volume. */
 static void damage(uint64_t number, off_t offset)
 {
     char path[600];
@@ -570,6 +589,7 @@ int main(void)
         IN_FOLDER(it_begins_anew_where_it_is_told),
         IN_FOLDER(every_revision_of_the_archive_can_be_read),
         IN_FOLDER(what_is_too_old_goes),
+        IN_FOLDER(it_begins_after_a_revision_whose_replaced_versions_had_no_room),
         IN_FOLDER(it_tells_whether_a_key_existed_although_a_command_has_changed_it_twice),
         IN_FOLDER(damage_is_found),
     };

@@ -22,7 +22,7 @@ static void keep(struct past *past, const char *key, uint64_t writes, uint64_t r
         .until = revision + 1,
         .entry = {.op = {.type = COMMAND_OP_PUT, .value = value, .value_len = sizeof(value)},
                   .put = {.created = 1, .version = writes}}};
-    assert_int_equal(past_keep_quiet(past, &version, 1, revision), 0);
+    assert_int_equal(past_keep_quiet(past, &version, writes, revision), 0);
 }
 
 static int found_note(void *context, const struct archive_change *version)
