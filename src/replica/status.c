@@ -171,6 +171,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->proposed_log_bytes = replica->propose.proposed_log_bytes;
     status->read_rounds = driver->read_rounds;
     status->elections = driver->elections;
+    status->cluster_version = state_cluster_version(replica->state);
     history_feed_status(replica, status);
     for (unsigned i = 0; i < configuration->n && status->n_members < REPLICA_MEMBERS_MAX; i++) {
         struct replica_member *member = &status->members[status->n_members++];

@@ -44,7 +44,8 @@ struct replica_cold_disk {
 
 /* The status that the Raft loop published last. A plain copy: using it needs no lock. */
 struct replica_status {
-    uint64_t version; /* See replica_status_version */
+    uint64_t version;         /* See replica_status_version */
+    uint64_t cluster_version; /* See COMMAND_CLUSTER_VERSION */
     enum replica_role role;
     bool leads; /* This node may answer `default` reads */
     uint64_t term;

@@ -51,6 +51,9 @@ const char *naming_agent(h2o_req_t *req, const struct loop *loop)
         return address;
     }
     replica_status(loop->server->options.replica, &status);
+    if (status.cluster_version == 1) { /* A member of release 0.2 may yet make that node */
+        return address;
+    }
     return address_parse(status.raft_address, &here) && !networks_is_loopback(here.host)
                ? h2o_strdup(&req->pool, here.host, SIZE_MAX).base
                : address;
