@@ -53,29 +53,45 @@ static bool has_room(struct watches *watches)
     return grpc_has_room(((const struct stream *)watches)->call);
 }
 
+static struct text *answer_begin(struct grpc_call *call, const struct etcd_watch_answer *answer,
+                                 uint64_t revision)
+{
+    const struct etcd_header header = etcd_header_of(call->loop, revision);
+    struct text *text = grpc_message_begin(call);
+
+    proto_write_header(text, &header);
+    proto_write(text, &etcd_watch_response, answer);
+    return text;
+}
+
 /* Each revision gets its own message, as from etcd unless the watch lags. go-micro reads only the first event of
  * a message. */
+static void revisions_send(struct grpc_call *call, const struct etcd_watch_answer *answer)
+{
+    const struct page_text *events = answer->events;
+
+    for (size_t i = 0, from = 0; i <= events->n_cuts; i++) {
+        const struct page_cut cut =
+            i < events->n_cuts ? events->cuts[i] : (struct page_cut){events->n, answer->revision};
+        text_add(answer_begin(call, answer, cut.revision), events->bytes + from, cut.offset - from);
+        grpc_message_end(call);
+        from = cut.offset;
+    }
+}
+
 static bool answer_send(struct watches *watches, const struct etcd_watch_answer *answer)
 {
     struct grpc_call *call = ((struct stream *)watches)->call;
-    const struct page_text *events = answer->events;
-    const size_t n_cuts = events != NULL ? events->n_cuts : 0;
 
-    for (size_t i = 0, from = 0; i <= n_cuts; i++) {
-        const struct etcd_header header =
-            etcd_header_of(call->loop, i < n_cuts ? events->cuts[i].revision : answer->revision);
-        struct text *text = grpc_message_begin(call);
-        proto_write_header(text, &header);
-        proto_write(text, &etcd_watch_response, answer);
-        if (n_cuts > 0) {
-            const size_t to = i < n_cuts ? events->cuts[i].offset : events->n;
-            text_add(text, events->bytes + from, to - from);
-            from = to;
-        } else if (events != NULL) {
-            grpc_message_add_blob(call, events->blob);
-        }
-        grpc_message_end(call);
+    if (answer->events != NULL && answer->events->n_cuts > 0) {
+        revisions_send(call, answer);
+        return true;
     }
+    (void)answer_begin(call, answer, answer->revision);
+    if (answer->events != NULL) {
+        grpc_message_add_blob(call, answer->events->blob);
+    }
+    grpc_message_end(call);
     return true;
 }
 
