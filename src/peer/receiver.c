@@ -9,6 +9,8 @@
 
 /* Several for each member, because the end of old ones may be noticed late. */
 #define RECEIVERS_MAX 128
+/* Between two calls of stream_delay_acks. */
+#define DELAY_READS 32
 
 struct receiver {
     struct receivers *receivers;
@@ -16,6 +18,7 @@ struct receiver {
     uv_tcp_t *stream;
     struct channel *channel; /* NULL: the connection is plain */
     raft_id peer;
+    unsigned n_reads;
     struct message_decoder decoder;
     char address[PREAMBLE_ADDRESS_BYTES];
 };
@@ -111,6 +114,9 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 {
     struct receiver *receiver = stream->data;
     const unsigned char *bytes = (const unsigned char *)buffer->base;
+    if (++receiver->n_reads % DELAY_READS == 0) {
+        stream_delay_acks(receiver->stream);
+    }
     const int error = n < 0                       ? RAFT_IOERR
                       : receiver->channel != NULL ? encrypted_decode(receiver, bytes, (size_t)n)
                                                   : plain_decode(receiver, bytes, (size_t)n);

@@ -17,10 +17,10 @@
 /* With TLS, a longer message takes several writes. A piece also waits while libuv has this much. */
 #define PIECE_BYTES_MAX (1u << 20)
 
-/* Of corked messages that share a write. */
-#define CORKED_BUFFERS_MAX 16
+/* Of messages that share a write. */
+#define SHARED_BUFFERS_MAX 16
 
-/* One message. Without TLS it ends a write, unless it is corked: after it was given up, it remains until libuv has
+/* One message. Without TLS it ends a write, unless it shares that of a later one: after it was given up, it remains until libuv has
  * done with it. */
 struct sending {
     uv_write_t write;
@@ -56,10 +56,10 @@ struct sender {
     uv_timer_t pause;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
     unsigned n_passed;     /* How often an attempt has given up one of the name's addresses */
-    /* In order. Without a connection all wait; with a plain one, libuv has those before `corked`. */
+    /* In order. Without a connection all wait; with a plain one, libuv has those before `unwritten`. */
     struct sending *first;
     struct sending **end;
-    struct sending *corked;
+    struct sending *unwritten;
     struct sending *unencrypted; /* With TLS: the first one that libuv does not have whole */
     size_t pieces_bytes;         /* Of the connection's pieces that libuv has */
 };
@@ -128,7 +128,7 @@ static void disconnect(struct sender *sender)
     }
     channel_free(sender->channel);
     sender->channel = NULL;
-    sender->unencrypted = sender->corked = NULL;
+    sender->unencrypted = sender->unwritten = NULL;
     sender->pieces_bytes = 0;
     while (sender->first != NULL) {
         first_give_up(sender);
@@ -154,29 +154,45 @@ static void on_written(uv_write_t *write, int status)
     free(sending);
 }
 
-static int write_begin(struct sender *sender, struct sending *sending)
+/* Writes what the socket takes now, and removes that from the buffers. True: it took all. This saves the two
+ * system calls with which libuv ends a write. */
+static bool buffers_try(uv_stream_t *stream, uv_buf_t *buffers, size_t n)
 {
-    int error = uv_write(&sending->write, (uv_stream_t *)sender->stream, sending->buffers,
-                         (unsigned)sending->n_buffers, on_written);
-    sending->written = error == 0;
-    return error;
+    const int written = uv_try_write(stream, buffers, (unsigned)n);
+    size_t left = written > 0 ? (size_t)written : 0;
+    for (size_t i = 0; i < n; i++) {
+        const size_t part = buffers[i].len < left ? buffers[i].len : left;
+        buffers[i].base += part;
+        buffers[i].len -= part;
+        left -= part;
+    }
+    return buffers[n - 1].len == 0;
 }
 
 /* A failure ends the connection through on_read, as in pieces_write. */
-static void corked_write(struct sender *sender)
+static void plain_write(struct sender *sender)
 {
-    for (struct sending *last; (last = sender->corked) != NULL; sender->corked = last->next) {
-        uv_buf_t buffers[CORKED_BUFFERS_MAX];
+    uv_stream_t *stream = (uv_stream_t *)sender->stream;
+    while (sender->unwritten != NULL) {
+        const bool is_first = sender->unwritten == sender->first;
+        struct sending *last = sender->unwritten;
+        uv_buf_t shared[SHARED_BUFFERS_MAX];
         size_t n = 0;
-        for (struct sending *at = last; at != NULL && n + at->n_buffers <= CORKED_BUFFERS_MAX;
+        for (struct sending *at = last; at != NULL && n + at->n_buffers <= SHARED_BUFFERS_MAX;
              at = at->next) {
-            memcpy(buffers + n, at->buffers, at->n_buffers * sizeof(*buffers));
+            memcpy(shared + n, at->buffers, at->n_buffers * sizeof(*shared));
             n += at->n_buffers;
             last = at;
         }
-        last->written =
-            uv_write(&last->write, (uv_stream_t *)sender->stream, n > 0 ? buffers : last->buffers,
-                     (unsigned)(n > 0 ? n : last->n_buffers), on_written) == 0;
+        sender->unwritten = last->next;
+        if (is_first && n > 0 && buffers_try(stream, shared, n)) {
+            while (sender->first != NULL && sender->first != sender->unwritten) {
+                first_give_up(sender);
+            }
+            continue;
+        }
+        last->written = uv_write(&last->write, stream, n > 0 ? shared : last->buffers,
+                                 (unsigned)(n > 0 ? n : last->n_buffers), on_written) == 0;
         if (!last->written) {
             stream_break(sender->stream);
         }
@@ -219,7 +235,7 @@ static void piece_free(struct piece *piece)
 static void on_piece_written(uv_write_t *write, int status);
 
 /* Encrypts and writes as long as the socket takes all. After a failure the connection cannot go on. Its end
- * then comes through on_read, because no message may be given up within senders_send. */
+ * then comes through on_read. */
 static void pieces_write(struct sender *sender)
 {
     uv_stream_t *stream = (uv_stream_t *)sender->stream;
@@ -294,12 +310,9 @@ static int plain_begin(struct sender *sender)
     if (sender->first == NULL) {
         sender->end = &sending->next;
     }
-    sender->first = sending;
-    int error = 0;
-    for (; sending != NULL && error == 0; sending = sending->next) {
-        error = write_begin(sender, sending);
-    }
-    return error;
+    sender->first = sender->unwritten = sending;
+    plain_write(sender);
+    return 0;
 }
 
 static int connection_begin(struct sender *sender)
@@ -464,17 +477,16 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
     for (size_t i = 0; i < n; i++) {
         payload_add(sending, message_payload(message, i));
     }
-    const bool is_plain = sender->stream != NULL && sender->channel == NULL;
-    if (is_plain && senders->is_corked) {
-        sender->corked = sender->corked != NULL ? sender->corked : sending;
-    } else if (is_plain && write_begin(sender, sending) != 0) {
-        free(sending);
-        return RAFT_NOMEM;
-    }
     sending->done = done;
     sending->owner = owner;
     *sender->end = sending;
     sender->end = &sending->next;
+    if (sender->stream != NULL && sender->channel == NULL && sender->unwritten == NULL) {
+        sender->unwritten = sending;
+    }
+    if (!senders->is_corked) {
+        plain_write(sender);
+    }
     if (sender->channel != NULL && sender->unencrypted == NULL) {
         sender->unencrypted = sending;
         pieces_write(sender);
@@ -490,7 +502,7 @@ void senders_cork(struct senders *senders, bool is_corked)
     senders->is_corked = is_corked;
     for (struct sender *sender = senders->first; sender != NULL && !is_corked;
          sender = sender->next) {
-        corked_write(sender);
+        plain_write(sender);
     }
 }
 

@@ -35,6 +35,14 @@ void stream_configure(uv_tcp_t *stream)
     }
 }
 
+void stream_delay_acks(uv_tcp_t *stream)
+{
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)stream, &fd) == 0) {
+        setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
+    }
+}
+
 static void on_output_sent(uv_write_t *write, int status)
 {
     (void)status;

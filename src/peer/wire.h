@@ -47,7 +47,7 @@ int wire_port(const struct wire *wire);
 int wire_start(struct wire *wire, raft_id id, const char *address);
 /* Before wire_start: lets the kernel take connections, which wait until then. */
 void wire_queue(struct wire *wire);
-/* Sends the message to message->server_id at message->server_address. Calls `done` later, once. The
+/* Sends the message to message->server_id at message->server_address. Calls `done` once, perhaps before it returns. The
  * payloads must stay until then; everything else is copied. The caller bounds the messages that
  * wait. 0, or RAFT_NOMEM and `done` is not called. */
 int wire_send(struct wire *wire, const struct raft_message *message, wire_done done, void *owner);
