@@ -370,15 +370,15 @@ static uint64_t next_timeout(const struct driver *driver)
     return at;
 }
 
-static void arm_timer(struct driver *driver)
+void driver_timer_arm(struct driver *driver)
 {
     uint64_t now = driver->callbacks->now_ms(driver->context);
     uint64_t at = next_timeout(driver);
     uint64_t gathered_at = driver_gather_due_ms(driver);
     at = gathered_at < at ? gathered_at : at;
     at = at <= now ? now + 1 : at;
-    if (driver->timer_ms != 0 && driver->timer_ms <= at) {
-        return; /* The timer fires earlier, and is then set again */
+    if (driver->timer_ms != 0 && (driver->timer_ms == at || driver->timer_ms <= now)) {
+        return;
     }
     driver->timer_ms = at;
     driver->callbacks->set_timer(driver->context, at);
@@ -435,7 +435,7 @@ int driver_step(struct driver *driver, struct raft_event *event)
         driver_transfer_check(driver);
     }
     if (!driver->failed) {
-        arm_timer(driver);
+        driver_timer_arm(driver);
     }
     return 0;
 }
@@ -492,7 +492,7 @@ void driver_timeout(struct driver *driver)
         return;
     }
     driver_reads_retry(driver);
-    arm_timer(driver);
+    driver_timer_arm(driver);
 }
 
 static void submit_barrier(struct driver *driver)

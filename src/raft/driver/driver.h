@@ -38,7 +38,7 @@ struct driver;
 typedef void (*driver_sent)(void *owner);
 
 struct driver_callbacks {
-    /* Sends a message to message->server_id at message->server_address. Calls `done` later, once,
+    /* Sends a message to message->server_id at message->server_address. Calls `done` once, perhaps before it returns,
      * when the payloads are not needed any more. 0, or a RAFT_ code and `done` is not called. */
     int (*send)(void *context, const struct raft_message *message, driver_sent done, void *owner);
     /* Milliseconds; the clock of the core's timeouts. */
@@ -100,9 +100,9 @@ enum driver_health {
 struct driver_gathered {
     struct raft_append_entries append; /* Not sent yet, if it has entries */
     bool can_wait;                     /* The last commit did without this peer */
-    uint64_t sent_ms;                  /* When it was last sent entries */
-    uint64_t hurried_until_ms;         /* See driver_hurry */
-    raft_index commit_told;            /* By the last message, which may still be held */
+    uint64_t held_ms;                  /* When the first entry of `append` came */
+    raft_index preferred_for;          /* See driver_prefer */
+    raft_index commit_told;            /* By the last message */
     uint64_t announce_ms;              /* When it is to learn of a later commit; 0: never */
     raft_index commit_due; /* It learns of this commit once it has stored the entry; 0: none */
 };
@@ -279,8 +279,10 @@ int driver_configuration_applied(const struct driver *driver, raft_index index,
                                  struct raft_configuration *ret_configuration,
                                  raft_index *ret_configuration_index);
 const struct raft_server *driver_server_find(const struct driver *driver, raft_id id);
-/* For a leader that has applied this entry: tells the peer that it is committed as soon as the peer
- * has stored it. Otherwise the peer learns that with the next entry, or some milliseconds later. */
+/* For a leader: the next entry has a write that this peer has passed on. */
+void driver_prefer(struct driver *driver, raft_id id);
+/* For a leader that has applied this entry: tells the peer that it is committed.
+ * Otherwise the peer learns that with the next entry, or some milliseconds later. */
 void driver_hurry(struct driver *driver, raft_id id, raft_index index);
 /* Whether this peer has sent a message within the last election timeout. True for this node
  * itself. */
@@ -324,6 +326,8 @@ void driver_gather_forget(struct driver *driver);
 /* When driver_gather_timeout has something to send; UINT64_MAX: never. */
 uint64_t driver_gather_due_ms(const struct driver *driver);
 void driver_gather_timeout(struct driver *driver);
+/* Sets the timer to what is due next. */
+void driver_timer_arm(struct driver *driver);
 void driver_commit(struct driver *driver);
 bool driver_read_result(struct driver *driver, const struct raft_message *message);
 void driver_reads_serve(struct driver *driver);

@@ -1,33 +1,56 @@
 /* Gathers messages that no commit waits for. Every message costs both nodes a call of the kernel, and
  * the follower a synced write.
  *
- * Entries go at once to the followers that formed the majority of the last commit. Each other one gets
- * at most one message in GATHER_MS, with all entries since the last. That message also lets it compete:
- * if it answers sooner than another, it takes that one's place. So a follower that fails or stalls
- * delays commits once, by GATHER_MS at most. After a pause every follower gets an entry at once.
+ * An entry goes at once only to a majority: to the followers that have passed its writes on, since they
+ * get a response anyway, or else to those that formed the majority of the last commit. For the others it is
+ * held for GATHER_MS at most, and later entries join it. So a follower that fails or stalls delays commits
+ * once, by that time. Once in RACE_MS every follower gets an entry at once, and a quicker one takes the place
+ * of a slower one.
  *
- * Followers learn of a commit with the next entry. If none comes within ANNOUNCE_MS, a message of its
- * own tells them. Their watchers would otherwise wait for a heartbeat.
+ * Followers learn of a commit with their next entries, and apply those that are committed while they store
+ * them. If none go out within ANNOUNCE_MS, a message of its own tells them. Their watchers would otherwise
+ * wait for a heartbeat.
  *
  * Safety does not depend on any of this: Raft allows every message to be late. Nothing here fails. */
 #include "raft/driver/driver.h"
 
 #define GATHER_MS   4
 #define ANNOUNCE_MS 2
-/* A peer whose clients have waited for a commit is likely to have more of them. */
-#define HURRIED_MS 100
+#define RACE_MS     100
 
 static uint64_t now_of(const struct driver *driver)
 {
     return driver->callbacks->now_ms(driver->context);
 }
 
-/* When the peer may get its next message. The core takes a peer for lost that is silent for a
- * heartbeat. */
+/* NULL: it is this node or no member, or this node does not lead. */
+static struct driver_peer *follower_of(struct driver *driver, raft_id id)
+{
+    return driver_is_leader(driver) && id != driver->raft.id &&
+                   driver_server_find(driver, id) != NULL
+               ? driver_peer(driver, id)
+               : NULL;
+}
+
+/* ---- Entries ---- */
+
+/* The core takes a peer for lost that is silent for a heartbeat. */
 static uint64_t release_ms(const struct driver *driver, const struct driver_gathered *gathered)
 {
     uint64_t most = driver->raft.heartbeat_timeout / 8;
-    return gathered->sent_ms + (most < GATHER_MS ? most : GATHER_MS);
+    return gathered->append.n_entries > 0
+               ? gathered->held_ms + (most < GATHER_MS ? most : GATHER_MS)
+               : UINT64_MAX;
+}
+
+static void append_send(struct driver *driver, struct driver_peer *peer,
+                        struct raft_message message)
+{
+    struct raft_append_entries *append = &message.append_entries;
+    const raft_index last = append->prev_log_index + append->n_entries;
+    append->leader_commit = driver->raft.commit_index;
+    peer->gathered.commit_told = append->leader_commit < last ? append->leader_commit : last;
+    driver_send_entries(driver, &message);
 }
 
 static void entries_release(struct driver *driver, struct driver_peer *peer)
@@ -39,9 +62,34 @@ static void entries_release(struct driver *driver, struct driver_peer *peer)
     gathered->append.n_entries = 0;
     if (message.append_entries.n_entries > 0 && server != NULL) {
         message.server_address = server->address;
-        gathered->sent_ms = now_of(driver);
-        driver_send_entries(driver, &message);
+        append_send(driver, peer, message);
     }
+}
+
+void driver_prefer(struct driver *driver, raft_id id)
+{
+    struct driver_peer *peer = follower_of(driver, id);
+    if (peer != NULL) {
+        peer->gathered.preferred_for = driver->log.last + 1;
+    }
+}
+
+/* Whether the commit of the last entry is to wait for this peer. */
+static bool is_awaited(struct driver *driver, const struct driver_peer *peer)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned n_voters = 0, n_preferred = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        const struct driver_peer *other = follower_of(driver, server->id);
+        if (server->role == RAFT_VOTER) {
+            n_voters++;
+            n_preferred += server->id == driver->raft.id ||
+                           (other != NULL && other->gathered.preferred_for == driver->log.last);
+        }
+    }
+    return n_preferred > n_voters / 2 ? peer->gathered.preferred_for == driver->log.last
+                                      : !peer->gathered.can_wait;
 }
 
 void driver_gather(struct driver *driver, const struct raft_message *message)
@@ -53,24 +101,25 @@ void driver_gather(struct driver *driver, const struct raft_message *message)
     struct driver_gathered *gathered = &peer->gathered;
     struct raft_append_entries *held = &gathered->append;
     const struct raft_append_entries *append = &message->append_entries;
-    gathered->commit_told = append->leader_commit;
     if (append->n_entries == 0 ||
         append->prev_log_index != held->prev_log_index + held->n_entries) {
         entries_release(driver, peer);
     }
     if (append->n_entries == 0) {
-        driver_send_entries(driver, message);
+        append_send(driver, peer, *message);
         return;
     }
+    const uint64_t now = now_of(driver);
+    const bool races = now / RACE_MS != gathered->held_ms / RACE_MS;
+    /* It is repeated, or the peer is catching up. */
+    const bool is_old = append->prev_log_index + 1 < driver->log.last;
     if (held->n_entries == 0) {
         *held = *append;
+        gathered->held_ms = now;
     } else {
         held->n_entries += append->n_entries;
-        held->leader_commit = append->leader_commit;
     }
-    uint64_t now = now_of(driver);
-    if (!gathered->can_wait || now < gathered->hurried_until_ms ||
-        now >= release_ms(driver, gathered)) {
+    if (races || is_old || is_awaited(driver, peer) || now >= release_ms(driver, gathered)) {
         entries_release(driver, peer);
     }
 }
@@ -91,7 +140,7 @@ void driver_gather_committed(struct driver *driver)
         }
         peer->gathered.can_wait = server->role != RAFT_VOTER || match < driver->raft.commit_index;
         peer->gathered.announce_ms = now_of(driver) + ANNOUNCE_MS;
-        if (!peer->gathered.can_wait) {
+        if (is_awaited(driver, peer)) {
             entries_release(driver, peer);
         }
     }
@@ -104,9 +153,9 @@ void driver_gather_answered(struct driver *driver, struct driver_peer *peer)
     struct driver_gathered *gathered = &peer->gathered;
     const struct raft_server *server = driver_server_find(driver, peer->id);
     raft_index match = 0;
-    if (gathered->commit_due == 0 || server == NULL || !driver_is_leader(driver) ||
-        raft_match_index(&driver->raft, peer->id, &match) != 0 || match < gathered->commit_due ||
-        !log_cache_has(&driver->log, match)) {
+    if (gathered->commit_due <= gathered->commit_told || server == NULL ||
+        !driver_is_leader(driver) || raft_match_index(&driver->raft, peer->id, &match) != 0 ||
+        match < gathered->commit_due || !log_cache_has(&driver->log, match)) {
         return;
     }
     raft_index commit = driver->raft.commit_index;
@@ -123,24 +172,25 @@ void driver_gather_answered(struct driver *driver, struct driver_peer *peer)
     driver_send_plain(driver, &message);
 }
 
-/* Tells the peer that the entry is committed, as soon as the peer has stored it. */
+/* Tells the peer that the entry is committed: together with the entry, or as soon as the peer has stored it. */
 static void commit_announce(struct driver *driver, struct driver_peer *peer, raft_index index)
 {
-    entries_release(driver, peer);
-    if (index > peer->gathered.commit_due) {
-        peer->gathered.commit_due = index;
+    struct driver_gathered *gathered = &peer->gathered;
+    if (index > gathered->append.prev_log_index) {
+        entries_release(driver, peer);
+    }
+    if (index > gathered->commit_told && index > gathered->commit_due) {
+        gathered->commit_due = index;
         driver_gather_answered(driver, peer);
     }
 }
 
 void driver_hurry(struct driver *driver, raft_id id, raft_index index)
 {
-    struct driver_peer *peer = id != driver->raft.id && driver_server_find(driver, id) != NULL
-                                   ? driver_peer(driver, id)
-                                   : NULL;
-    if (peer != NULL && driver_is_leader(driver)) {
-        peer->gathered.hurried_until_ms = now_of(driver) + HURRIED_MS;
+    struct driver_peer *peer = follower_of(driver, id);
+    if (peer != NULL) {
         commit_announce(driver, peer, index);
+        driver_timer_arm(driver);
     }
 }
 
@@ -157,7 +207,7 @@ static uint64_t due_ms(const struct driver *driver, const struct driver_gathered
 {
     uint64_t at = announce_due_ms(driver, gathered);
     uint64_t release = release_ms(driver, gathered);
-    return gathered->append.n_entries > 0 && release < at ? release : at;
+    return release < at ? release : at;
 }
 
 uint64_t driver_gather_due_ms(const struct driver *driver)
@@ -178,7 +228,8 @@ void driver_gather_timeout(struct driver *driver)
         if (now >= announce_due_ms(driver, &peer->gathered)) {
             peer->gathered.announce_ms = 0;
             commit_announce(driver, peer, driver->raft.commit_index);
-        } else if (now >= release_ms(driver, &peer->gathered)) {
+        }
+        if (now >= release_ms(driver, &peer->gathered)) {
             entries_release(driver, peer);
         }
     }

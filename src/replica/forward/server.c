@@ -79,6 +79,9 @@ void forward_server_take(struct replica *replica, struct driver_witness from, ui
     } else if (operation->type == REPLICA_READ_INDEX && replica_loop_ended(&replica->loop) == 0) {
         replica_loop_read(replica, operation, from);
     } else {
+        if (operation->type == REPLICA_WRITE) {
+            driver_prefer(&replica->driver, from.id);
+        }
         replica_loop_take(replica, operation);
     }
 }

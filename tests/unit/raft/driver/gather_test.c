@@ -64,12 +64,33 @@ static void it_takes_the_place_of_a_follower_that_fails(void **state)
     assert_int_equal(sent[story.slow->id], 20);
 }
 
-static void a_follower_whose_clients_wait_gets_each_entry_at_once(void **state)
+static raft_index writes_pass_on(struct story *story, const struct sim_node *from)
+{
+    raft_index last = 0;
+    for (int i = 0; i < 20; i++) {
+        driver_prefer(&story->leader->driver, from->id);
+        last = sim_write_many(story->leader, 1, 8, 0);
+    }
+    return last;
+}
+
+static void a_follower_that_passes_writes_on_forms_their_majority(void **state)
 {
     struct story story = story_begin(state);
-    driver_hurry(&story.leader->driver, story.slow->id, story.leader->applied);
-    sim_write_many(story.leader, 20, 8, 0);
+    const raft_index last = writes_pass_on(&story, story.slow);
     assert_int_equal(sent[story.slow->id], 20);
+    assert_in_range(sent[story.quick->id], 0, 1);
+    sim_run(story.sim, SOON_MS); /* Unless it stalls */
+    assert_int_equal(story.leader->applied, last);
+}
+
+static void a_follower_whose_clients_wait_gets_what_was_held(void **state)
+{
+    struct story story = story_begin(state);
+    const raft_index last = sim_write_many(story.leader, 20, 8, 0);
+    const unsigned before = sent[story.slow->id];
+    driver_hurry(&story.leader->driver, story.slow->id, last);
+    assert_int_equal(sent[story.slow->id], before + 1);
 }
 
 static void followers_learn_of_the_last_commit_before_a_heartbeat(void **state)
@@ -103,7 +124,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SIM_TEST(a_follower_outside_the_majority_gets_its_entries_together),
         SIM_TEST(it_takes_the_place_of_a_follower_that_fails),
-        SIM_TEST(a_follower_whose_clients_wait_gets_each_entry_at_once),
+        SIM_TEST(a_follower_that_passes_writes_on_forms_their_majority),
+        SIM_TEST(a_follower_whose_clients_wait_gets_what_was_held),
         SIM_TEST(followers_learn_of_the_last_commit_before_a_heartbeat),
         SIM_TEST(a_former_leader_sends_nothing_that_it_held),
     };
