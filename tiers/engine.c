@@ -148,27 +148,25 @@ static void sample_applied(struct tiers *tiers, uint64_t hash, const struct tier
 }
 
 /* A version that is not durable is in hot. */
+/* Tells the observers of tiers/replaced.h that `by` replaces the version of that revision. */
 static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers_record *by,
                           uint64_t revision)
 {
+    const bool is_wanted = revision - 1 < tiers->replaced.revision_max;
     const struct tiers_record *old = NULL;
-    struct tiers_position durable;
-    tiers_position_durable(tiers, &durable);
-    const bool is_held = revision > durable.revision &&
+    const bool is_held = (is_wanted || tiers->former != NULL) &&
                          hot_peek(tiers->hot, hash, TIERS_SPACE_USER, tiers_record_key(by),
                                   by->key_len, &old) != HOT_MISS;
-    tiers->replaced.call(tiers->replaced.context, by, revision, is_held ? old : NULL);
-    if (is_held) {
-        tiers_record_release(old);
+    if (is_wanted) {
+        struct tiers_position durable;
+        tiers_position_durable(tiers, &durable);
+        tiers->replaced.call(tiers->replaced.context, by, revision, is_held ? old : NULL,
+                             revision <= durable.revision);
     }
-}
-
-static void former_tell(struct tiers *tiers, uint64_t hash, const struct tiers_record *by)
-{
-    const struct tiers_record *old = NULL;
-    if (hot_peek(tiers->hot, hash, TIERS_SPACE_USER, tiers_record_key(by), by->key_len, &old) !=
-        HOT_MISS) {
+    if (is_held && tiers->former != NULL) {
         tiers->former(tiers->former_context, old);
+    }
+    if (is_held) {
         tiers_record_release(old);
     }
 }
@@ -181,12 +179,8 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     if (record == NULL) {
         return TIERS_NO_MEMORY;
     }
-    if (old->exists && old->meta.mod_revision - 1 < tiers->replaced.revision_max &&
-        record->space == TIERS_SPACE_USER) {
+    if (old->exists && record->space == TIERS_SPACE_USER) {
         replaced_tell(tiers, hash, record, old->meta.mod_revision);
-    }
-    if (tiers->former != NULL && old->exists && record->space == TIERS_SPACE_USER) {
-        former_tell(tiers, hash, record);
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
     uint64_t now_ms = dirty_active_opened_ms(tiers->dirty) == 0 ? engine_now_ms(tiers) : 0;

@@ -1,7 +1,7 @@
 /* For a caller that keeps earlier versions of keys: gets it a version that the applier replaces or deletes,
  * without a read on the applier's thread.
  *
- * A version that is not durable yet is handed over at once. Any other one stays in the warm or the cold tier
+ * A version that is in memory is handed over at once. A durable one also stays in the warm or the cold tier
  * until its successor is flushed. So the caller holds that flush back (tiers_flush_limit), and reads the
  * version with tiers_reader_peek_durable on a thread of its own. */
 #ifndef TIERS_REPLACED_H
@@ -14,9 +14,9 @@ extern "C" {
 #endif
 
 /* `by` is the new version or the tombstone; `revision` that of the replaced version. `record` is that version
- * if it is not durable, else NULL. Both records are borrowed. */
+ * if it is in memory, else NULL. It is whenever it is not durable. Both records are borrowed. */
 typedef void (*tiers_replaced)(void *context, const struct tiers_record *by, uint64_t revision,
-                               const struct tiers_record *record);
+                               const struct tiers_record *record, bool is_durable);
 
 /* An applier function. `replaced` is called inside each later change of a user key whose version is of
  * `revision_max` or earlier. With 0 it is never called. */

@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#define BUFFER_BYTES (256u * BLOCK_BYTES)
+#define BUFFER_BYTES (16u * BLOCK_BYTES)
 
 int bytes_write(int fd, uint64_t offset, const void *buffer, size_t bytes)
 {

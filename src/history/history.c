@@ -534,10 +534,10 @@ uint64_t history_horizon(struct history *history, uint64_t index)
 }
 
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
-                      uint64_t revision, const struct tiers_record *record)
+                      uint64_t revision, const struct tiers_record *record, bool is_durable)
 {
     pthread_mutex_lock(&history->mutex);
-    const bool added = replaced_add(&history->replaced, index, by, revision, record);
+    const bool added = replaced_add(&history->replaced, index, by, revision, record, is_durable);
     const bool is_crowded = history->replaced.bytes > REPLACED_BYTES_MANY;
     pthread_mutex_unlock(&history->mutex);
     if (!added) {

@@ -66,7 +66,7 @@ uint64_t history_horizon(struct history *history, uint64_t index);
 /* While it is applied: it replaces such a version (tiers/replaced.h). Its outcome is then needed.
  * True: so many of them wait that those of another entry might be lost. */
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
-                      uint64_t revision, const struct tiers_record *record);
+                      uint64_t revision, const struct tiers_record *record, bool is_durable);
 /* Grows while the history gets such versions from the engine. */
 uint64_t history_progress(const struct history *history);
 /* The outcome of an entry (command/outcome.h), once it is applied and before history_tell names it.

@@ -5,6 +5,8 @@
 
 #define QUIET_SHARE  8
 #define QUIET_FACTOR UINT64_C(10)
+/* A version does not leave sooner for one of its own shelf. In a flood, all would be copied and none would stay. */
+#define QUIET_STAY_MS 10000
 
 int past_open(struct past *past, const struct archive_options *options)
 {
@@ -23,6 +25,7 @@ int past_open(struct past *past, const struct archive_options *options)
 void past_close(struct past *past)
 {
     archive_close(&past->archive);
+    tally_clear(&past->tally);
     for (size_t i = 0; i < PAST_SHELVES; i++) {
         shelf_close(&past->shelves[i]);
     }
@@ -51,6 +54,7 @@ int past_restart(struct past *past, const struct history_place *place)
 {
     const int error = shelves_expire(past, 0, UINT64_MAX);
     past->overflow = 0;
+    tally_clear(&past->tally);
     return error == 0 ? archive_restart(&past->archive, place) : error;
 }
 
@@ -69,13 +73,18 @@ int past_keep_replaced(struct past *past, const struct archive_change *version)
 /* The first shelf is for keys that, since they were made, had at most one write for each span of the archive. The
  * second one is for those with too few writes to tell. The third one allows QUIET_FACTOR times either. */
 static size_t quiet_shelf_of(const struct past *past, const struct archive_change *version,
-                             uint64_t writes)
+                             uint64_t n_later)
 {
     const struct outcome_put *put = &version->entry.put;
+    const struct tally_count *count = tally_find(&past->tally, version->key, version->key_len);
+    const uint64_t before =
+        count != NULL && count->writes > put->version ? count->writes : put->version;
+    const uint64_t writes = before + n_later;
+    const uint64_t made = count != NULL ? count->since : put->created;
     const uint64_t present = past->archive.writer.place.revision;
     const uint64_t span = present - archive_begin(&past->archive);
-    const uint64_t interval = put->version != 0 ? (present - put->created) / writes : 0;
-    if (put->version != 0 && interval >= span) {
+    const uint64_t interval = before != 0 ? (present - made) / writes : 0;
+    if (before != 0 && interval >= span) {
         return PAST_QUIET;
     }
     if (writes <= PAST_QUIET_VERSIONS) {
@@ -86,10 +95,10 @@ static size_t quiet_shelf_of(const struct past *past, const struct archive_chang
                : PAST_QUIET + 3;
 }
 
-int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t writes,
+int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
                     uint64_t ended_ms)
 {
-    const size_t own = quiet_shelf_of(past, version, writes);
+    const size_t own = quiet_shelf_of(past, version, n_later);
     const uint64_t most = past->archive.options.bytes_max / QUIET_SHARE;
     const uint64_t bytes = version->key_len + version->entry.op.value_len;
     const uint64_t quieter = shelves_bytes(past, PAST_QUIET) - shelves_bytes(past, own);
@@ -101,6 +110,9 @@ int past_keep_quiet(struct past *past, const struct archive_change *version, uin
     for (size_t i = PAST_SHELVES; i-- > own;) {
         while (error == 0 && shelves_bytes(past, PAST_QUIET) + bytes > most &&
                shelf_bytes(&past->shelves[i]) > 0) {
+            if (i == own && ended_ms < shelf_oldest_stamp(&past->shelves[i]) + QUIET_STAY_MS) {
+                return 0;
+            }
             error = shelf_shrink(&past->shelves[i]);
         }
     }

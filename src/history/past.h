@@ -14,6 +14,7 @@
 #define TIERKV_HISTORY_PAST_H
 
 #include "history/shelf.h"
+#include "history/tally.h"
 
 #define PAST_QUIET_VERSIONS 10
 
@@ -22,8 +23,9 @@ enum { PAST_REPLACED, PAST_QUIET, PAST_SHELVES = PAST_QUIET + 4 };
 struct past {
     struct archive archive;
     struct shelf shelves[PAST_SHELVES];
-    uint64_t
-        overflow; /* What this revision replaced had no room. So past_trim removes all up to it */
+    struct tally tally; /* Of the changes that have left the archive */
+    /* What this revision replaced had no room. So past_trim removes all up to it */
+    uint64_t overflow;
 };
 
 int past_open(struct past *past, const struct archive_options *options);
@@ -35,8 +37,8 @@ uint64_t past_bytes(const struct past *past);
 
 /* Keeps a version that a change of the archive replaces, or is about to. */
 int past_keep_replaced(struct past *past, const struct archive_change *version);
-/* Keeps a version that ended at that time, if its key is quiet enough. That has had so many writes, at least one. */
-int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t writes,
+/* Keeps a version that ended at that time, if its key is quiet enough. That has had so many writes since. */
+int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
                     uint64_t ended_ms);
 /* Makes what was kept durable, and lets past_versions find it. */
 int past_sync(struct past *past);

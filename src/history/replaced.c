@@ -11,6 +11,8 @@
 #include <string.h>
 
 #define READS_MAX 64
+/* Up to this size a list also holds the records of durable versions, which saves reading them. */
+#define SHORT_LIST_BYTES (2u << 20)
 /* For TIERS_BUSY: other readers may have the memory for cold values. */
 #define BUSY_MS        10
 #define BUSY_TRIES_MAX 1000
@@ -41,8 +43,11 @@ static void append(struct replaced_list *list, struct replaced *version)
 }
 
 bool replaced_add(struct replaced_list *list, uint64_t index, const struct tiers_record *by,
-                  uint64_t revision, const struct tiers_record *record)
+                  uint64_t revision, const struct tiers_record *record, bool is_durable)
 {
+    if (is_durable && list->bytes + bytes_of(by->key_len, record) > SHORT_LIST_BYTES) {
+        record = NULL;
+    }
     struct replaced *version = list->bytes + bytes_of(by->key_len, record) <= REPLACED_BYTES_MAX
                                    ? malloc(sizeof(*version) + by->key_len)
                                    : NULL;
@@ -123,7 +128,7 @@ static void record_keep(struct saving *saving, const struct replaced *replaced,
     }
     saving->error = past_keep_replaced(saving->past, &version);
     if (saving->error == 0) {
-        saving->error = past_keep_quiet(saving->past, &version, meta->version + 1, saving->now_ms);
+        saving->error = past_keep_quiet(saving->past, &version, 1, saving->now_ms);
     }
 }
 

@@ -20,7 +20,7 @@ struct replaced_list {
 
 /* The arguments are those of tiers_replaced. False: there is no room. */
 bool replaced_add(struct replaced_list *list, uint64_t index, const struct tiers_record *by,
-                  uint64_t revision, const struct tiers_record *record);
+                  uint64_t revision, const struct tiers_record *record, bool is_durable);
 /* Moves those up to that entry to the end of another list. */
 void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_t index_max);
 void replaced_clear(struct replaced_list *list);

@@ -13,7 +13,6 @@ struct fate {
     uint64_t revision; /* Of the row */
     uint64_t until;    /* Of the next change of its key; 0: there is none */
     uint32_t row, n_later;
-    uint32_t n_earlier; /* In this volume */
 };
 
 struct retiring {
@@ -119,13 +118,6 @@ static void fates_complete(struct retiring *retiring)
         fate->revision = row.revision;
         fate->row = (uint32_t)i;
     }
-    for (size_t i = retiring->rows.n; i-- > 1;) {
-        struct tree_row row;
-        rows_get(&retiring->rows, i, &row);
-        if (order_of(retiring, i - 1, &row) == 0) {
-            retiring->fates[i - 1].n_earlier = retiring->fates[i].n_earlier + 1;
-        }
-    }
     qsort(retiring->fates, retiring->rows.n, sizeof(*retiring->fates), fates_compare);
 }
 
@@ -150,6 +142,7 @@ static int version_keep(struct past *past, const struct tree_row *row, const str
     const bool is_replaced = !deleted && fate->until > volume->last_revision;
     const bool is_recent = (deleted || fate->until != 0) && fate->n_later < PAST_QUIET_VERSIONS;
     const uint64_t ended_ms = is_recent ? time_of(archive, fate->until) : 0;
+    tally_add(&past->tally, row->key, row->key_len, row->revision, deleted && fate->until != 0);
     if (!is_replaced && ended_ms <= oldest_ms) {
         return 0;
     }
@@ -160,12 +153,9 @@ static int version_keep(struct past *past, const struct tree_row *row, const str
         .until = fate->until != 0 ? fate->until : archive->writer.place.revision + 1};
     int error = entry_change(&archive->reader, volume, row, &version.entry);
     error = error == 0 && is_replaced ? past_keep_replaced(past, &version) : error;
-    /* A key's own count begins anew after each delete. */
-    const uint64_t counted = version.entry.put.version;
-    const uint64_t writes =
-        (counted > fate->n_earlier ? counted : fate->n_earlier + 1) + fate->n_later;
-    return error == 0 && ended_ms > oldest_ms ? past_keep_quiet(past, &version, writes, ended_ms)
-                                              : error;
+    return error == 0 && ended_ms > oldest_ms
+               ? past_keep_quiet(past, &version, fate->n_later, ended_ms)
+               : error;
 }
 
 int past_retire(struct past *past, uint64_t oldest_ms)

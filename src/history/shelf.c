@@ -178,13 +178,16 @@ int shelf_shrink(struct shelf *shelf)
     return has_begun(shelf) ? archive_restart(archive, &place) : 0;
 }
 
-int shelf_expire(struct shelf *shelf, uint64_t stamp_max)
+uint64_t shelf_oldest_stamp(const struct shelf *shelf)
 {
     const struct archive *archive = &shelf->archive;
+    return (archive->n_volumes > 0 ? archive->volumes : &archive->writer.volume)->last_ms;
+}
+
+int shelf_expire(struct shelf *shelf, uint64_t stamp_max)
+{
     int error = entry_end(shelf);
-    while (error == 0 && shelf_bytes(shelf) > 0 &&
-           (archive->n_volumes > 0 ? archive->volumes : &archive->writer.volume)->last_ms <=
-               stamp_max) {
+    while (error == 0 && shelf_bytes(shelf) > 0 && shelf_oldest_stamp(shelf) <= stamp_max) {
         error = shelf_shrink(shelf);
     }
     return error;

@@ -32,6 +32,8 @@ int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_
 /* With `finish`, later versions get another volume. */
 int shelf_sync(struct shelf *shelf, bool finish);
 
+/* The highest stamp in the oldest volume. */
+uint64_t shelf_oldest_stamp(const struct shelf *shelf);
 /* Removes the oldest volumes while all their stamps are `stamp_max` or lower. */
 int shelf_expire(struct shelf *shelf, uint64_t stamp_max);
 /* Removes the oldest volume. */

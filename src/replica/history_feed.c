@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 /* Entries are read together: so many bytes of the log, or after this time. */
-#define PIECE_BYTES (256u << 10)
-#define PIECE_MS    200
+#define PIECE_BYTES (512u << 10)
+#define PIECE_MS    500
 /* The engine waits for the history at most this long. */
 #define LIMIT_MS_MAX 10000
 /* Writes wait at most this long for an engine that waits for the history. */
@@ -156,13 +156,13 @@ static void large_note(struct replica *replica, raft_index index)
 /* The engine has the replaced version until it flushes this entry. After a wait in vain, entries wait again only
  * once the history has got that far: a slow disk must not hold up each of them. */
 static void replaced(void *context, const struct tiers_record *by, uint64_t revision,
-                     const struct tiers_record *record)
+                     const struct tiers_record *record, bool is_durable)
 {
     struct replica *replica = context;
     struct history_feed *feed = &replica->history_feed;
     history_feed_applying(replica, feed->applying);
     feed->needed = feed->applying;
-    if (history_replaced(feed->history, feed->applying, by, revision, record) &&
+    if (history_replaced(feed->history, feed->applying, by, revision, record, is_durable) &&
         feed->limit > feed->large) {
         large_note(replica, feed->applying);
     }

@@ -224,8 +224,11 @@ static void keys_that_are_deleted_again_and_again_are_not_quiet(void **state)
         put(cluster, "lock/", i / 10, value_of(i, i % 10 < 8 ? 20 : VALUE_BYTES));
         free(ask(cluster, "DELETE", "/key?prefix=lock/", NULL));
     }
+    const uint64_t last = put(cluster, "twice/", 1, value_of(1, 4 * VALUE_BYTES));
+    put(cluster, "twice/", 1, "2");
     history_flood(cluster, SIZE_MAX);
     expect_at(cluster, "twice/", 0, first, "1");
+    expect_at(cluster, "twice/", 1, last, value_of(1, 4 * VALUE_BYTES));
     cluster_stop(cluster);
 }
 

@@ -364,9 +364,11 @@ static void it_begins_anew_where_it_is_told(void **unused)
 }
 
 static void replaced_note(void *context, const struct tiers_record *by, uint64_t revision,
-                          const struct tiers_record *record)
+                          const struct tiers_record *record, bool is_durable)
 {
-    assert_true(replaced_add(context, story.last, by, revision, record));
+    const bool is_evicted = is_durable && revision % 2 == 0;
+    assert_true(
+        replaced_add(context, story.last, by, revision, is_evicted ? NULL : record, is_durable));
 }
 
 /* Adds an entry as the history's thread does. The engine flushes it only afterwards. */

@@ -10,6 +10,8 @@
 #define PRESENT 100000
 #define SPAN    1000 /* Of the archive, in revisions */
 
+static uint64_t now_ms;
+
 /* A version of a key that was written so often since the first revision. */
 static void keep(struct past *past, const char *key, uint64_t writes, uint64_t revision)
 {
@@ -22,7 +24,7 @@ static void keep(struct past *past, const char *key, uint64_t writes, uint64_t r
         .until = revision + 1,
         .entry = {.op = {.type = COMMAND_OP_PUT, .value = value, .value_len = sizeof(value)},
                   .put = {.created = 1, .version = writes}}};
-    assert_int_equal(past_keep_quiet(past, &version, writes, revision), 0);
+    assert_int_equal(past_keep_quiet(past, &version, 0, now_ms), 0);
 }
 
 static int found_note(void *context, const struct archive_change *version)
@@ -40,40 +42,83 @@ static bool has(struct past *past, const char *key)
     return found;
 }
 
-static void a_version_gives_way_only_to_keys_that_are_about_as_quiet(void **state)
+static struct past past;
+static char folder[TEMP_FOLDER_PATH_BYTES];
+
+static int set_up(void **state)
 {
-    static const struct {
-        const char *key;
-        uint64_t writes;
-    } keys[] = {{"busy", 50 * PRESENT / SPAN}, {"calm", 3 * PRESENT / SPAN}, {"quiet", 20}};
-    static struct past past;
-    char folder[TEMP_FOLDER_PATH_BYTES];
     temp_folder_make(folder);
     const struct archive_options options = {
         .directory = folder, .bytes_max = 4 << 20, .command_type = 1};
     assert_int_equal(past_open(&past, &options), 0);
     assert_int_equal(past_restart(&past, &(struct history_place){.revision = PRESENT - SPAN}), 0);
     past.archive.writer.place.revision = PRESENT;
-    uint64_t revision = 1;
+    now_ms = 1;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    past_close(&past);
+    temp_folder_remove(folder);
+    return 0;
+}
+
+/* More than the shelves hold. */
+static void flood(uint64_t writes, uint64_t step_ms)
+{
+    static uint64_t revision = 10;
+    for (size_t k = 0; k < 200; k++) {
+        now_ms += step_ms;
+        keep(&past, "flood", writes, ++revision);
+    }
+}
+
+static void a_version_gives_way_only_to_keys_that_are_about_as_quiet(void **state)
+{
+    static const struct {
+        const char *key;
+        uint64_t writes;
+    } keys[] = {{"busy", 50 * PRESENT / SPAN}, {"calm", 3 * PRESENT / SPAN}, {"quiet", 20}};
     for (size_t i = 0; i < 3; i++) {
-        keep(&past, keys[i].key, keys[i].writes, ++revision);
+        keep(&past, keys[i].key, keys[i].writes, 2 + i);
     }
     for (size_t i = 0; i < 3; i++) {
-        for (size_t k = 0; k < 200; k++) {
-            keep(&past, "flood", keys[i].writes, ++revision);
-        }
+        flood(keys[i].writes, 1000);
         for (size_t k = 0; k < 3; k++) {
             assert_int_equal(has(&past, keys[k].key), k > i);
         }
     }
-    past_close(&past);
-    temp_folder_remove(folder);
+}
+
+static void a_version_stays_for_some_seconds_among_its_equals(void **state)
+{
+    keep(&past, "first", 20, 2);
+    flood(20, 1);
+    assert_true(has(&past, "first"));
+    now_ms += 11000;
+    flood(20, 1);
+    assert_false(has(&past, "first"));
+}
+
+static void the_writes_before_a_delete_count(void **state)
+{
+    keep(&past, "calm", 3 * PRESENT / SPAN, 2);
+    for (uint64_t revision = 1; revision < PRESENT; revision += 10) {
+        tally_add(&past.tally, "flood", 5, revision, revision == 1);
+    }
+    flood(1, 1000);
+    assert_true(has(&past, "calm"));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_version_gives_way_only_to_keys_that_are_about_as_quiet),
+        cmocka_unit_test_setup_teardown(a_version_gives_way_only_to_keys_that_are_about_as_quiet,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_version_stays_for_some_seconds_among_its_equals, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(the_writes_before_a_delete_count, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
