@@ -30,6 +30,8 @@ struct kv_wait {
     bool doubts_future;
     bool reads_at_end; /* The answer has the keys even if nothing has changed */
     bool needs_keys;   /* An empty range is answered at once, if the caller may read all of it */
+    /* After a second, an empty folder is also answered for a readable key of its parent folder that is newer */
+    bool widens;
 };
 
 /* Follows kv_get() or kv_range() of the present: the answer comes once a key is newer than `after`. It also

@@ -7,15 +7,19 @@
  * Why a wait misses no change: it watches from the client's revision on, and the hub finds in the history what
  * came before the watch began. Only a key that has exactly the client's revision is watched from the revision
  * noted before its read. Any other revision may be that of a deletion, or of a write that a restore has lost. */
+#include "base/clock.h"
 #include "kv/folder.h"
 #include "kv/kv.h"
 #include "kv/select.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* See kv_list.takes_row. */
 #define ROW_BYTES_SMALL 4096
+/* See kv_wait.widens. */
+#define WIDEN_MS 1000
 
 /* In call->arena. */
 struct listing {
@@ -32,7 +36,9 @@ struct listing {
 
     bool waits;
     struct kv_wait wait;
-    bool answers; /* The waiting has ended */
+    bool answers;        /* The waiting has ended */
+    uint64_t widen_ms;   /* When the wait for an empty folder widens; 0: never */
+    struct kv_view wide; /* What it watches since then */
 };
 
 static enum kv_step read_begin(struct kv_call *call);
@@ -108,6 +114,32 @@ static enum kv_step look(struct kv_call *call);
 
 static enum kv_step watch_begin(struct kv_call *call, uint64_t after);
 
+/* The length of the parent folder's name. 0: the range is no folder, or lies at the top. */
+static size_t parent_len(const struct kv_range *range)
+{
+    const char *key = (const char *)range->key.at;
+    const size_t n = range->key.n;
+    const char *slash =
+        range->is_prefix && n > 0 && key[n - 1] == '/' ? memrchr(key, '/', n - 1) : NULL;
+
+    return slash != NULL ? (size_t)(slash + 1 - key) : 0;
+}
+
+static enum kv_step watch_widen(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    const struct kv_bytes name = {listing->range.key.at, parent_len(&listing->range)};
+    struct kv_span parent;
+
+    listing->widen_ms = 0;
+    if (!span_of_prefix(&call->arena, name, &parent) ||
+        !view_make(&call->arena, call->host->grants(call), call->identity, &parent,
+                   &listing->wide)) {
+        return kv_fail_memory(call);
+    }
+    return watch_begin(call, listing->wait.after);
+}
+
 static enum kv_step watch_ended(struct kv_call *call)
 {
     struct listing *listing = call->listing;
@@ -120,7 +152,7 @@ static enum kv_step watch_ended(struct kv_call *call)
         if (!rights_check(call, &view_changed)) {
             return KV_STEP_DONE;
         }
-        if (!view_changed) {
+        if (!view_changed && listing->wide.n == 0) {
             return watch_begin(call, call->watch.after);
         }
         break;
@@ -133,6 +165,9 @@ static enum kv_step watch_ended(struct kv_call *call)
         call->is_over = true;
         break;
     case KV_WATCH_TIME_OVER:
+        if (listing->widen_ms != 0 && clock_now_ms() >= listing->widen_ms) {
+            return watch_widen(call);
+        }
         call->is_over = true;
         break;
     case KV_WATCH_CHANGED:
@@ -150,14 +185,21 @@ static enum kv_step watch_begin(struct kv_call *call, uint64_t after)
     const struct listing *listing = call->listing;
 
     kv_attempt(call, NULL);
-    call->watch = (struct kv_watch){&listing->view, after, listing->wait.until_ms, KV_WATCH_FAILED};
+    call->watch = (struct kv_watch){
+        listing->wide.n > 0 ? &listing->wide : &listing->view, after,
+        listing->widen_ms != 0 ? listing->widen_ms : listing->wait.until_ms, KV_WATCH_FAILED};
     return kv_go(call, watch_ended, KV_STEP_WATCH);
 }
 
 static enum kv_step first_key_fetched(struct kv_call *call)
 {
-    call->listing->wait.needs_keys = false;
-    call->listing->answers = call->fetch.rows.n == 0;
+    struct listing *listing = call->listing;
+    const bool is_empty = call->fetch.rows.n == 0;
+    const uint64_t soon_ms = clock_now_ms() + WIDEN_MS;
+
+    listing->answers = is_empty && listing->wait.needs_keys;
+    listing->widen_ms = is_empty && soon_ms < listing->wait.until_ms ? soon_ms : 0;
+    listing->wait.needs_keys = listing->wait.widens = false;
     return look(call);
 }
 
@@ -500,7 +542,7 @@ static enum kv_step look(struct kv_call *call)
     if (listing->answers || listing->is_key) {
         return read_begin(call);
     }
-    return listing->wait.needs_keys && listing->fingerprint == 0
+    return (listing->wait.needs_keys || listing->wait.widens) && listing->fingerprint == 0
                ? first_key_fetch(call)
                : watch_begin(call, listing->wait.after);
 }
@@ -549,5 +591,6 @@ void kv_wait(struct kv_call *call, const struct kv_wait *wait)
         assert(call->listing->range.revision == 0);
         call->listing->waits = true;
         call->listing->wait = *wait;
+        call->listing->wait.widens &= parent_len(&call->listing->range) > 0;
     }
 }

@@ -75,12 +75,29 @@ static void an_empty_list_does_not_wait_with_an_outdated_index(void **state)
              (unsigned long long)first);
     uint64_t index = 0;
     WAIT_UNTIL((index = consul_expect("GET", path, NULL, 404, "")) > first);
-    consul_poll_start(&empty, "/v1/kv/config/all/?keys", index);
+    consul_poll_start(&empty, "/v1/kv/config/all?keys", index);
     consul_poll_start(&full, "/v1/kv/config/web/?keys", first);
     consul_expect("PUT", "/v1/kv/config/web/b", "1", 200, "true");
     consul_poll_end(&full, 200, "config/web/b");
     consul_expect("PUT", "/v1/kv/config/all/c", "1", 200, "true");
     consul_poll_end(&empty, 200, "config/all/c");
+}
+
+static void an_empty_folder_also_wakes_for_its_neighbours(void **state)
+{
+    struct consul_poll empty, full, far;
+
+    consul_expect("PUT", "/v1/kv/near/full/a", "1", 200, "true");
+    const uint64_t index = consul_number("near/full/a", "ModifyIndex");
+    consul_poll_start(&full, "/v1/kv/near/full/?keys", index);
+    consul_poll_start(&far, "/v1/kv/far/empty/?keys", index);
+    consul_poll_start(&empty, "/v1/kv/near/empty/?keys", index);
+    consul_expect("PUT", "/v1/kv/near/other/a", "1", 200, "true");
+    assert_true(consul_poll_end(&empty, 404, "") > index);
+    consul_expect("PUT", "/v1/kv/near/full/b", "1", 200, "true");
+    consul_poll_end(&full, 200, "near/full/b");
+    consul_expect("PUT", "/v1/kv/far/empty/c", "1", 200, "true");
+    consul_poll_end(&far, 200, "far/empty/c");
 }
 
 static void a_node_that_stops_answers_who_waits(void **state)
@@ -131,6 +148,7 @@ int main(void)
         cmocka_unit_test(an_index_that_is_passed_is_answered_at_once),
         cmocka_unit_test(when_the_time_is_over_the_index_stays),
         cmocka_unit_test(an_empty_list_does_not_wait_with_an_outdated_index),
+        cmocka_unit_test(an_empty_folder_also_wakes_for_its_neighbours),
         cmocka_unit_test(a_node_that_stops_answers_who_waits),
         cmocka_unit_test(a_node_that_stops_answers_for_no_index_that_it_lacks),
         cmocka_unit_test(a_node_that_cannot_catch_up_says_why),

@@ -33,7 +33,8 @@ void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read
 }
 
 /* Consul answers for an empty list once any key is newer than the index. Spring relies on that: it waits for its
- * folders in turn, and keeps the first index of an empty one. Clients that take each new index still wait here. */
+ * folders in turn, and keeps the first index of an empty one. Here, a client that takes each new index wakes only
+ * for the neighbours of its folder, and at most once a second. */
 void consul_call_run(struct runner *runner, const struct query_read *options, h2o_iovec_t key,
                      bool is_prefix)
 {
@@ -44,6 +45,7 @@ void consul_call_run(struct runner *runner, const struct query_read *options, h2
                               .until_ms = clock_now_ms() + options->wait_ms,
                               .doubts_future = true,
                               .reads_at_end = true,
+                              .widens = true,
                               .needs_keys = watching_is_outdated(runner->loop, options->index)});
     }
     runner_run(runner);
