@@ -11,6 +11,7 @@
 #include "lib/random.h"
 #include "lib/test.h"
 #include "lib/wait.h"
+#include "tierkv/version.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -56,8 +57,26 @@ static void writes_pass(struct story *story)
 
 /* ---- The former release on data that the present program has had ---- */
 
+/* Whether the leader lists all members with the present version. */
+static bool all_have_joined(struct story *story)
+{
+    const char *leader = cluster_address(story->cluster, cluster_wait_leader(story->cluster));
+    struct http_answer answer;
+    size_t n = 0;
+    http_run(&(struct http_request){.address = leader, .path = "/members"}, &answer);
+    assert_int_equal(answer.status, 200);
+    for (const char *at = answer.body; (at = strstr(at, "\"" TIERKV_VERSION "\"")) != NULL; at++) {
+        n++;
+    }
+    http_free(&answer);
+    return n == NODES;
+}
+
 /* Starts the former release. Returns false if it refuses the data. Then its last line must say that
- * it does not know their format. */
+ * it does not know their format.
+ *
+ * The last node may have been killed between its join and the entry that raises the cluster version. The
+ * former release then becomes ready, and ends at that entry. */
 static bool former_goes_on(struct story *story, size_t node)
 {
     char *log = cluster_log(story->cluster, node);
@@ -67,7 +86,8 @@ static bool former_goes_on(struct story *story, size_t node)
     free(log);
     start(story, node, false);
     while (!cluster_node_ended(story->cluster, node, &status)) {
-        if (http_get_status(cluster_address(story->cluster, node), "/readyz") == 200) {
+        if (http_get_status(cluster_address(story->cluster, node), "/readyz") == 200 &&
+            !all_have_joined(story)) {
             return true;
         }
         assert_true(clock_now_ms() < deadline);
@@ -109,7 +129,23 @@ static void first_start_kill(struct story *story, size_t node)
     }
 }
 
-static void upgrade(struct story *story, size_t node)
+/* As if the present program was killed right after it had sent this. */
+static void join_pretend(struct story *story, size_t node)
+{
+    char body[256];
+    snprintf(body, sizeof(body),
+             "{\"id\":\"n%zu\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\",\"version\":\"%s\"}", node,
+             cluster_address(story->cluster, node), cluster_raft_address(story->cluster, node),
+             TIERKV_VERSION);
+    WAIT_UNTIL(http_status((struct http_request){
+                   .method = "POST",
+                   .address = cluster_address(story->cluster, (node + 1) % NODES),
+                   .path = "/join",
+                   .body = body,
+                   .follow = true}) == 200);
+}
+
+static void upgrade(struct story *story, size_t node, bool is_last)
 {
     bool kill = random_below(&story->random, 2) == 0;
     printf("node %zu: %s, then upgraded\n", node, kill ? "killed" : "stopped");
@@ -117,6 +153,10 @@ static void upgrade(struct story *story, size_t node)
         cluster_node_kill(story->cluster, node);
     } else {
         stop(story, node);
+    }
+    if (is_last && !former_is_first && random_below(&story->random, 2) == 0) {
+        join_pretend(story, node);
+        assert_false(former_goes_on(story, node));
     }
     first_start_kill(story, node);
     start(story, node, true);
@@ -231,7 +271,7 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     size_t first = random_below(&story.random, NODES);
     for (size_t i = 0; i < NODES; i++) {
         writes_pass(&story);
-        upgrade(&story, (first + i) % NODES);
+        upgrade(&story, (first + i) % NODES, i == NODES - 1);
         if (i < NODES - 1) {
             assert_true(former_is_first ? !txn_is_taken(&story) : large_delete_is_taken(&story));
             check(&story);
