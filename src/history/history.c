@@ -23,7 +23,7 @@
 #define TRIM_BUSY_MS 1000
 /* Entries of one turn. */
 #define PIECE_BYTES   (1u << 20)
-#define PIECE_ENTRIES 256
+#define PIECE_ENTRIES 512
 /* An entry with an outcome becomes durable here within this time. The engine waits for that. */
 #define SYNC_MS 1000
 
@@ -291,13 +291,10 @@ static void piece_read(struct history *history)
     uint64_t left = news->upto - next + 1;
     struct log_entry entries[PIECE_ENTRIES];
     size_t n;
-    void *memory;
-    int error =
-        log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
-                        left < PIECE_ENTRIES ? (size_t)left : PIECE_ENTRIES, entries, &n, &memory);
+    int error = log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
+                                left < PIECE_ENTRIES ? (size_t)left : PIECE_ENTRIES, entries, &n);
     if (error == 0) {
         error = entries_add(history, entries, n);
-        free(memory);
     }
     uint64_t soon = clock_now_ms() + TRIM_BUSY_MS;
     history->trim_at_ms = history->trim_at_ms < soon ? history->trim_at_ms : soon;

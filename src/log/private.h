@@ -86,13 +86,12 @@ void log_segments_remove(struct log *log, size_t from, size_t to);
 int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset);
 
 /* read.c */
-/* Reads what a segment has there, as log_disk_read does. */
-typedef int (*log_bytes_read)(void *context, uint64_t segment, uint64_t offset, void *buffer,
-                              size_t bytes, size_t *ret_n);
-/* See log_read. *place moves on to the next entry. */
+/* Reads what a segment has there, as log_disk_read does. *ret_bytes is valid until the next call. */
+typedef int (*log_bytes_read)(void *context, uint64_t segment, uint64_t offset, size_t bytes,
+                              const void **ret_bytes, size_t *ret_n);
+/* See log_read. The entries lie in what was read last. *place moves on to the next entry. */
 int log_place_read(log_bytes_read read, void *context, struct log_place *place, uint64_t index,
-                   size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n,
-                   void **ret_memory);
+                   size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n);
 
 /* recover.c */
 int log_recover(struct log *log, char *error_text, size_t error_text_size);

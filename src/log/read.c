@@ -37,19 +37,15 @@ static bool entries_cut(const struct log_place *place, const void *buffer, size_
 }
 
 int log_place_read(log_bytes_read read, void *context, struct log_place *place, uint64_t index,
-                   size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n,
-                   void **ret_memory)
+                   size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n)
 {
     size_t wanted = bytes_max + 2 * (size_t)LOG_MARK_BYTES;
     while (place->offset < place->end) {
         size_t left = (size_t)(place->end - place->offset);
         size_t bytes = left < wanted ? left : wanted;
-        void *buffer = malloc(bytes);
-        if (buffer == NULL) {
-            return -ENOMEM;
-        }
+        const void *buffer = NULL;
         size_t n = 0;
-        int error = read(context, place->segment, place->offset, buffer, bytes, &n);
+        int error = read(context, place->segment, place->offset, bytes, &buffer, &n);
         struct cut cut = {.offset = place->offset,
                           .index = index,
                           .bytes_max = bytes_max,
@@ -59,10 +55,8 @@ int log_place_read(log_bytes_read read, void *context, struct log_place *place, 
             place->first = cut.index;
             place->offset += cut.at;
             *ret_n = cut.n;
-            *ret_memory = buffer;
             return 0;
         }
-        free(buffer);
         if (error != 0) {
             return error;
         }
@@ -127,10 +121,20 @@ int log_locate(struct log *log, uint64_t index, struct log_place *ret_place)
     return 0;
 }
 
-static int read_here(void *context, uint64_t segment, uint64_t offset, void *buffer, size_t bytes,
-                     size_t *ret_n)
+struct reading {
+    struct log_disk *disk;
+    void *memory;
+};
+
+static int read_here(void *context, uint64_t segment, uint64_t offset, size_t bytes,
+                     const void **ret_bytes, size_t *ret_n)
 {
-    return log_disk_read(context, segment, offset, buffer, bytes, ret_n);
+    struct reading *reading = context;
+    free(reading->memory);
+    *ret_bytes = reading->memory = malloc(bytes);
+    return reading->memory != NULL
+               ? log_disk_read(reading->disk, segment, offset, reading->memory, bytes, ret_n)
+               : -ENOMEM;
 }
 
 int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
@@ -146,10 +150,14 @@ int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
         place.first = cursor->first;
         place.offset = cursor->offset;
     }
-    int error = log_place_read(read_here, log->disk, &place, index, bytes_max, n_max, ret_entries,
-                               ret_n, ret_memory);
-    if (error == 0) {
-        log->cursor = place;
+    struct reading reading = {.disk = log->disk};
+    int error =
+        log_place_read(read_here, &reading, &place, index, bytes_max, n_max, ret_entries, ret_n);
+    if (error != 0) {
+        free(reading.memory);
+        return error;
     }
-    return error;
+    log->cursor = place;
+    *ret_memory = reading.memory;
+    return 0;
 }

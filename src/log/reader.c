@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 struct log_reader {
@@ -83,8 +82,8 @@ static int blocks_reserve(struct log_reader *reader, size_t bytes)
     return 0;
 }
 
-static int read_there(void *context, uint64_t segment, uint64_t offset, void *buffer, size_t bytes,
-                      size_t *ret_n)
+static int read_there(void *context, uint64_t segment, uint64_t offset, size_t bytes,
+                      const void **ret_bytes, size_t *ret_n)
 {
     struct log_reader *reader = context;
     size_t before = offset % LOG_BLOCK_BYTES;
@@ -100,15 +99,13 @@ static int read_there(void *context, uint64_t segment, uint64_t offset, void *bu
     }
     if (error == 0) {
         *ret_n = n - before < bytes ? n - before : bytes;
-        memcpy(buffer, reader->blocks + before, *ret_n);
+        *ret_bytes = reader->blocks + before;
     }
     return error;
 }
 
 int log_reader_read(struct log_reader *reader, struct log_place *place, uint64_t index,
-                    size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n,
-                    void **ret_memory)
+                    size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n)
 {
-    return log_place_read(read_there, reader, place, index, bytes_max, n_max, ret_entries, ret_n,
-                          ret_memory);
+    return log_place_read(read_there, reader, place, index, bytes_max, n_max, ret_entries, ret_n);
 }

@@ -13,9 +13,9 @@ int log_reader_open(const char *directory, struct log_reader **ret_reader);
 void log_reader_close(struct log_reader *reader);
 
 /* Like log_read, for an entry between place->first and place->last. *place moves on, so that the next
- * entries are found at once. -EBADMSG: damaged, or no longer there. */
+ * entries are found at once. The payloads are valid until the next call.
+ * -EBADMSG: damaged, or no longer there. */
 int log_reader_read(struct log_reader *reader, struct log_place *place, uint64_t index,
-                    size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n,
-                    void **ret_memory);
+                    size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n);
 
 #endif
