@@ -375,7 +375,9 @@ void driver_timer_arm(struct driver *driver)
     uint64_t now = driver->callbacks->now_ms(driver->context);
     uint64_t at = next_timeout(driver);
     uint64_t gathered_at = driver_gather_due_ms(driver);
+    uint64_t reads_at = driver_reads_due_ms(driver);
     at = gathered_at < at ? gathered_at : at;
+    at = reads_at < at ? reads_at : at;
     at = at <= now ? now + 1 : at;
     if (driver->timer_ms != 0 && (driver->timer_ms == at || driver->timer_ms <= now)) {
         return;

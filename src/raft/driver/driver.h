@@ -198,7 +198,8 @@ struct driver {
     struct pace pace;                   /* Rate limit for nodes that lag behind */
     struct raft_entry *message_entries; /* Scratch for AppendEntries */
     size_t message_entries_capacity;
-    uint64_t read_rounds; /* Counters */
+    bool round_is_partial; /* It has not asked all voters */
+    uint64_t read_rounds;  /* Counters */
     uint64_t elections;
 };
 
@@ -323,6 +324,8 @@ void driver_gather(struct driver *driver, const struct raft_message *message);
 void driver_gather_committed(struct driver *driver);
 void driver_gather_answered(struct driver *driver, struct driver_peer *peer);
 void driver_gather_forget(struct driver *driver);
+/* Whether entries flow, and the last commit did without this server. */
+bool driver_gather_spares(struct driver *driver, raft_id id);
 /* When driver_gather_timeout has something to send; UINT64_MAX: never. */
 uint64_t driver_gather_due_ms(const struct driver *driver);
 void driver_gather_timeout(struct driver *driver);
@@ -333,6 +336,8 @@ bool driver_read_result(struct driver *driver, const struct raft_message *messag
 void driver_reads_serve(struct driver *driver);
 void driver_reads_fail(struct driver *driver, int status);
 void driver_reads_retry(struct driver *driver);
+/* When that is due; UINT64_MAX: never. */
+uint64_t driver_reads_due_ms(const struct driver *driver);
 /* The first entry that peers can still be sent. */
 raft_index driver_log_first(const struct driver *driver);
 void driver_promotion_check(struct driver *driver);

@@ -146,6 +146,13 @@ void driver_gather_committed(struct driver *driver)
     }
 }
 
+bool driver_gather_spares(struct driver *driver, raft_id id)
+{
+    const struct driver_peer *peer = follower_of(driver, id);
+    return peer != NULL && peer->gathered.can_wait &&
+           now_of(driver) < peer->gathered.held_ms + RACE_MS;
+}
+
 /* The message must not name a later commit than its previous entry: the receiver's core would go back
  * to that entry. */
 void driver_gather_answered(struct driver *driver, struct driver_peer *peer)

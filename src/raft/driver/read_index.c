@@ -12,7 +12,9 @@
  * read before an entry of its own term is committed: only then does it know which entries are.
  *
  * A voter that passes a read on names its term, which proves as much as its answer to a probe. Among
- * three voters that is the majority, and the read needs no round. */
+ * three voters that is the majority, and the read needs no round.
+ *
+ * While entries flow, a round first asks only the majority of the last commit. */
 #include "raft/driver/driver.h"
 
 #include <assert.h>
@@ -20,9 +22,12 @@
 
 /* A round without an answer for this long counts as lost. */
 #define ROUND_MS_MAX 50
+/* The same for one that has left voters out. */
+#define PARTIAL_ROUND_MS_MAX 4
 
-static void begin_round(struct driver *driver)
+static void begin_round(struct driver *driver, bool asks_all)
 {
+    driver->round_is_partial = false;
     driver->nonce++;
     driver->nonce_ms = driver->callbacks->now_ms(driver->context);
     driver->read_rounds++;
@@ -30,6 +35,10 @@ static void begin_round(struct driver *driver)
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         if (server->id == driver->raft.id || server->role != RAFT_VOTER) {
+            continue;
+        }
+        if (!asks_all && driver_gather_spares(driver, server->id)) {
+            driver->round_is_partial = true;
             continue;
         }
         struct raft_message message = {
@@ -41,6 +50,7 @@ static void begin_round(struct driver *driver)
                                .prev_log_term = driver->raft.current_term}};
         driver_send_plain(driver, &message);
     }
+    driver_timer_arm(driver);
 }
 
 bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce)
@@ -94,7 +104,7 @@ void driver_reads_serve(struct driver *driver)
     }
     if (driver->reads != NULL && !driver->reads->confirmed &&
         driver->reads->nonce > driver->nonce) {
-        begin_round(driver);
+        begin_round(driver, false);
     }
 }
 
@@ -111,11 +121,17 @@ void driver_reads_fail(struct driver *driver, int status)
     }
 }
 
+uint64_t driver_reads_due_ms(const struct driver *driver)
+{
+    return driver->reads != NULL && !driver->reads->confirmed && driver_is_leader(driver)
+               ? driver->nonce_ms + (driver->round_is_partial ? PARTIAL_ROUND_MS_MAX : ROUND_MS_MAX)
+               : UINT64_MAX;
+}
+
 void driver_reads_retry(struct driver *driver)
 {
-    if (driver->reads != NULL && !driver->reads->confirmed && driver_is_leader(driver) &&
-        driver->callbacks->now_ms(driver->context) - driver->nonce_ms > ROUND_MS_MAX) {
-        begin_round(driver);
+    if (driver->callbacks->now_ms(driver->context) >= driver_reads_due_ms(driver)) {
+        begin_round(driver, true);
     }
 }
 
@@ -134,6 +150,7 @@ bool driver_read_result(struct driver *driver, const struct raft_message *messag
         nonce <= driver->nonce && nonce > peer->nonce_acked) {
         peer->nonce_acked = nonce;
         driver_reads_serve(driver);
+        driver_timer_arm(driver);
     }
     return true; /* The core would take it for a conflict between the logs */
 }
@@ -177,7 +194,7 @@ int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
         driver_reads_serve(driver);
     }
     if (idle && driver->reads == read && driver->nonce < read->nonce) {
-        begin_round(driver);
+        begin_round(driver, false);
     }
     return 0;
 }

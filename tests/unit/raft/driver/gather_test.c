@@ -93,6 +93,24 @@ static void a_follower_whose_clients_wait_gets_what_was_held(void **state)
     assert_int_equal(sent[story.slow->id], before + 1);
 }
 
+static void read_done(void *owner, int status, raft_index index)
+{
+    (void)index;
+    *(bool *)owner = status == 0;
+}
+
+static void a_read_soon_asks_the_follower_that_it_has_left_out(void **state)
+{
+    static bool is_served;
+    struct story story = story_begin(state);
+    sim_crash(story.quick);
+    is_served = false;
+    assert_int_equal(driver_read(&story.leader->driver, read_done, &is_served), 0);
+    assert_true(story.leader->driver.round_is_partial);
+    sim_run(story.sim, 10);
+    assert_true(is_served);
+}
+
 static void followers_learn_of_the_last_commit_before_a_heartbeat(void **state)
 {
     struct story story = story_begin(state);
@@ -126,6 +144,7 @@ int main(void)
         SIM_TEST(it_takes_the_place_of_a_follower_that_fails),
         SIM_TEST(a_follower_that_passes_writes_on_forms_their_majority),
         SIM_TEST(a_follower_whose_clients_wait_gets_what_was_held),
+        SIM_TEST(a_read_soon_asks_the_follower_that_it_has_left_out),
         SIM_TEST(followers_learn_of_the_last_commit_before_a_heartbeat),
         SIM_TEST(a_former_leader_sends_nothing_that_it_held),
     };
