@@ -32,6 +32,9 @@
 /* Rates are raised by this factor when keys and samples are below 1/8 of their limits. */
 #define RAISE_FACTOR 4
 #define RAISE_PART   8
+/* A cache with less than 1/16 of its capacity in use has 1/8 of keys_max. */
+#define SPARSE_USED_PART 16
+#define SPARSE_KEYS_PART 8
 /* Weight of the figures from before a raise, in samples. */
 #define PRIOR_SAMPLES 64
 /* The hot tier admits a record that is seldom read only into this part of its budget. */
@@ -152,6 +155,14 @@ static uint64_t point_keys(const struct cache_model *model, const struct point *
     return most;
 }
 
+/* While a cache evicts nothing, all policies are alike. If it fills, its rate must fall that far in any case. */
+static uint64_t point_keys_max(const struct cache_model *model, const struct point *point)
+{
+    const bool is_sparse =
+        shadow_used(point->shadows[0]) < point_scaled_capacity(point) / SPARSE_USED_PART;
+    return model->options.keys_max / (is_sparse ? SPARSE_KEYS_PART : 1);
+}
+
 static void point_lower(struct cache_model *model, struct point *point)
 {
     point->threshold /= 2;
@@ -252,7 +263,7 @@ static void point_feed(struct cache_model *model, struct point *point, const str
             point->misses[i] += weight;
         }
     }
-    while (point_keys(model, point) > model->options.keys_max) {
+    while (point_keys(model, point) > point_keys_max(model, point)) {
         point_lower(model, point);
     }
 }
@@ -312,7 +323,7 @@ static void point_window_end(struct cache_model *model, struct point *point, uin
     if (point->window_samples > most) {
         point_lower(model, point);
     } else if (point->threshold != SAMPLER_ALL && point->window_samples < most / RAISE_PART &&
-               point_keys(model, point) < model->options.keys_max / RAISE_PART) {
+               point_keys(model, point) < point_keys_max(model, point) / RAISE_PART) {
         point_raise(model, point);
     }
     point->window_samples = 0;

@@ -241,7 +241,7 @@ static void a_flood_of_samples_lowers_the_rate_until_there_are_few(void **state)
 
 static void a_single_very_hot_key_is_left_out_and_the_rate_kept(void **state)
 {
-    struct cache_model_options options = {.hot_bytes = 1ull << 30};
+    struct cache_model_options options = {.hot_bytes = 1ull << 19};
     struct cache_model *model = cache_model_new(&options);
     struct tiers_curve curve;
     struct random random = random_new();
@@ -261,6 +261,22 @@ static void a_single_very_hot_key_is_left_out_and_the_rate_kept(void **state)
     assert_int_equal(cache_model_excluded(model, excluded), 1);
     assert_int_equal(excluded[0], 12345);
     assert_true(curve.points[curve.point_now].sample_rate == 1);
+    cache_model_free(model);
+}
+
+static void a_cache_that_is_almost_empty_takes_few_samples(void **state)
+{
+    struct cache_model *model =
+        cache_model_new(&(struct cache_model_options){.hot_bytes = 1 << 22});
+    struct tiers_curve curve;
+
+    assert_non_null(model);
+    for (uint64_t i = 0; i < 1400; i++) {
+        read_feed(model, random_hash(i), SAMPLE_WRITE);
+    }
+    cache_model_curve(model, &curve);
+    assert_true(curve.points[0].sample_rate == 1);
+    assert_true(curve.points[TIERS_CURVE_POINTS - 1].sample_rate == 0.125);
     cache_model_free(model);
 }
 
@@ -364,6 +380,7 @@ int main(void)
         cmocka_unit_test(no_small_cache_holds_more_keys_than_it_may),
         cmocka_unit_test(a_flood_of_samples_lowers_the_rate_until_there_are_few),
         cmocka_unit_test(a_single_very_hot_key_is_left_out_and_the_rate_kept),
+        cmocka_unit_test(a_cache_that_is_almost_empty_takes_few_samples),
         cmocka_unit_test(the_rate_rises_again_when_the_load_becomes_light),
         cmocka_unit_test(the_curve_follows_a_load_that_changes),
         cmocka_unit_test(reads_that_come_once_do_not_enter_a_full_cache),
