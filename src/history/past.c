@@ -25,7 +25,6 @@ int past_open(struct past *past, const struct archive_options *options)
 void past_close(struct past *past)
 {
     archive_close(&past->archive);
-    tally_clear(&past->tally);
     for (size_t i = 0; i < PAST_SHELVES; i++) {
         shelf_close(&past->shelves[i]);
     }
@@ -54,7 +53,6 @@ int past_restart(struct past *past, const struct history_place *place)
 {
     const int error = shelves_expire(past, 0, UINT64_MAX);
     past->overflow = 0;
-    tally_clear(&past->tally);
     return error == 0 ? archive_restart(&past->archive, place) : error;
 }
 
@@ -71,20 +69,20 @@ int past_keep_replaced(struct past *past, const struct archive_change *version)
 }
 
 /* The first shelf is for keys that, since they were made, had at most one write for each span of the archive. The
- * second one is for those with too few writes to tell. The third one allows QUIET_FACTOR times either. */
+ * second one is for those with too few writes to tell. The third one allows QUIET_FACTOR times either. The last one
+ * also has deletes, and short-lived keys: locks and jobs seem quiet, since each delete resets their count. */
 static size_t quiet_shelf_of(const struct past *past, const struct archive_change *version,
-                             uint64_t n_later)
+                             uint64_t n_later, bool is_deleted)
 {
     const struct outcome_put *put = &version->entry.put;
-    const struct tally_count *count = tally_find(&past->tally, version->key, version->key_len);
-    const uint64_t before =
-        count != NULL && count->writes > put->version ? count->writes : put->version;
-    const uint64_t writes = before + n_later;
-    const uint64_t made = count != NULL ? count->since : put->created;
+    const uint64_t writes = put->version + n_later;
     const uint64_t present = past->archive.writer.place.revision;
     const uint64_t span = present - archive_begin(&past->archive);
-    const uint64_t interval = before != 0 ? (present - made) / writes : 0;
-    if (before != 0 && interval >= span) {
+    if (put->version == 0 || (is_deleted && present - put->created < 2 * span)) {
+        return PAST_QUIET + 3;
+    }
+    const uint64_t interval = (present - put->created) / writes;
+    if (interval >= span) {
         return PAST_QUIET;
     }
     if (writes <= PAST_QUIET_VERSIONS) {
@@ -96,9 +94,9 @@ static size_t quiet_shelf_of(const struct past *past, const struct archive_chang
 }
 
 int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
-                    uint64_t ended_ms)
+                    bool is_deleted, uint64_t ended_ms)
 {
-    const size_t own = quiet_shelf_of(past, version, n_later);
+    const size_t own = quiet_shelf_of(past, version, n_later, is_deleted);
     const uint64_t most = past->archive.options.bytes_max / QUIET_SHARE;
     const uint64_t bytes = version->key_len + version->entry.op.value_len;
     const uint64_t quieter = shelves_bytes(past, PAST_QUIET) - shelves_bytes(past, own);

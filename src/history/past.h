@@ -14,7 +14,6 @@
 #define TIERKV_HISTORY_PAST_H
 
 #include "history/shelf.h"
-#include "history/tally.h"
 
 #define PAST_QUIET_VERSIONS 10
 
@@ -23,7 +22,6 @@ enum { PAST_REPLACED, PAST_QUIET, PAST_SHELVES = PAST_QUIET + 4 };
 struct past {
     struct archive archive;
     struct shelf shelves[PAST_SHELVES];
-    struct tally tally; /* Of the changes that have left the archive */
     /* What this revision replaced had no room. So past_trim removes all up to it */
     uint64_t overflow;
 };
@@ -37,9 +35,10 @@ uint64_t past_bytes(const struct past *past);
 
 /* Keeps a version that a change of the archive replaces, or is about to. */
 int past_keep_replaced(struct past *past, const struct archive_change *version);
-/* Keeps a version that ended at that time, if its key is quiet enough. That has had so many writes since. */
+/* Keeps a version that ended at that time, if its key is quiet enough. That has had so many writes since.
+ * `is_deleted`: the archive has a delete among them. */
 int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
-                    uint64_t ended_ms);
+                    bool is_deleted, uint64_t ended_ms);
 /* Makes what was kept durable, and lets past_versions find it. */
 int past_sync(struct past *past);
 

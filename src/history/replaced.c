@@ -128,7 +128,7 @@ static void record_keep(struct saving *saving, const struct replaced *replaced,
     }
     saving->error = past_keep_replaced(saving->past, &version);
     if (saving->error == 0) {
-        saving->error = past_keep_quiet(saving->past, &version, 1, saving->now_ms);
+        saving->error = past_keep_quiet(saving->past, &version, 1, false, saving->now_ms);
     }
 }
 

@@ -13,6 +13,7 @@ struct fate {
     uint64_t revision; /* Of the row */
     uint64_t until;    /* Of the next change of its key; 0: there is none */
     uint32_t row, n_later;
+    bool is_deleted; /* By the row, or by a later one */
 };
 
 struct retiring {
@@ -54,9 +55,15 @@ static int order_of(const struct retiring *retiring, size_t i, const struct tree
     return tree_compare(&row, other->key, other->key_len, row.revision);
 }
 
-static void successor_note(struct fate *fate, uint64_t revision)
+static bool is_delete(const struct tree_row *row)
 {
-    fate->until = fate->until == 0 || revision < fate->until ? revision : fate->until;
+    return row->command % 2 != 0;
+}
+
+static void successor_note(struct fate *fate, const struct tree_row *row)
+{
+    fate->until = fate->until == 0 || row->revision < fate->until ? row->revision : fate->until;
+    fate->is_deleted |= is_delete(row);
     fate->n_later++;
 }
 
@@ -69,7 +76,7 @@ static int volume_follow(struct retiring *retiring, size_t volume)
     for (size_t i = 0; error == 0 && i < retiring->rows.n;) {
         const int order = order_of(retiring, i, &cursor.row);
         if (order == 0) {
-            successor_note(&retiring->fates[i], cursor.row.revision);
+            successor_note(&retiring->fates[i], &cursor.row);
         }
         i += order < 0;
         error = order >= 0 ? tree_next(&cursor) : 0;
@@ -94,7 +101,7 @@ static void writer_follow(struct retiring *retiring)
             }
         }
         if (low < retiring->rows.n && order_of(retiring, low, &row) == 0) {
-            successor_note(&retiring->fates[low], row.revision);
+            successor_note(&retiring->fates[low], &row);
         }
     }
 }
@@ -113,8 +120,11 @@ static void fates_complete(struct retiring *retiring)
         struct tree_row row;
         rows_get(&retiring->rows, i, &row);
         if (i > 0 && order_of(retiring, i - 1, &row) == 0) {
-            *fate = (struct fate){.until = fate[-1].revision, .n_later = fate[-1].n_later + 1};
+            *fate = (struct fate){.until = fate[-1].revision,
+                                  .n_later = fate[-1].n_later + 1,
+                                  .is_deleted = fate[-1].is_deleted};
         }
+        fate->is_deleted |= is_delete(&row);
         fate->revision = row.revision;
         fate->row = (uint32_t)i;
     }
@@ -138,11 +148,10 @@ static int version_keep(struct past *past, const struct tree_row *row, const str
 {
     struct archive *archive = &past->archive;
     const struct volume *volume = &archive->volumes[0];
-    const bool deleted = row->command % 2 != 0;
+    const bool deleted = is_delete(row);
     const bool is_replaced = !deleted && fate->until > volume->last_revision;
     const bool is_recent = (deleted || fate->until != 0) && fate->n_later < PAST_QUIET_VERSIONS;
     const uint64_t ended_ms = is_recent ? time_of(archive, fate->until) : 0;
-    tally_add(&past->tally, row->key, row->key_len, row->revision, deleted && fate->until != 0);
     if (!is_replaced && ended_ms <= oldest_ms) {
         return 0;
     }
@@ -154,7 +163,7 @@ static int version_keep(struct past *past, const struct tree_row *row, const str
     int error = entry_change(&archive->reader, volume, row, &version.entry);
     error = error == 0 && is_replaced ? past_keep_replaced(past, &version) : error;
     return error == 0 && ended_ms > oldest_ms
-               ? past_keep_quiet(past, &version, fate->n_later, ended_ms)
+               ? past_keep_quiet(past, &version, fate->n_later, fate->is_deleted, ended_ms)
                : error;
 }
 

@@ -215,13 +215,13 @@ static void quiet_keys_keep_their_last_versions_beside_busy_ones(void **state)
     cluster_stop(cluster);
 }
 
-static void keys_that_are_deleted_again_and_again_are_not_quiet(void **state)
+static void short_lived_keys_are_not_quiet(void **state)
 {
     struct cluster *cluster = cluster_start(1, flags);
     const uint64_t first = put(cluster, "twice/", 0, "1");
     put(cluster, "twice/", 0, "2");
-    for (size_t i = 0; i < 200; i++) { /* 20 keys, with large values in the end */
-        put(cluster, "lock/", i / 10, value_of(i, i % 10 < 8 ? 20 : VALUE_BYTES));
+    for (size_t i = 0; i < 60; i++) {
+        put(cluster, "lock/", i, value_of(i, VALUE_BYTES));
         free(ask(cluster, "DELETE", "/key?prefix=lock/", NULL));
     }
     const uint64_t last = put(cluster, "twice/", 1, value_of(1, 4 * VALUE_BYTES));
@@ -244,8 +244,7 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_revision_that_lacks_versions_counts_as_compacted,
                                   cluster_teardown),
-        cmocka_unit_test_teardown(keys_that_are_deleted_again_and_again_are_not_quiet,
-                                  cluster_teardown),
+        cmocka_unit_test_teardown(short_lived_keys_are_not_quiet, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,7 +24,7 @@ static void keep(struct past *past, const char *key, uint64_t writes, uint64_t r
         .until = revision + 1,
         .entry = {.op = {.type = COMMAND_OP_PUT, .value = value, .value_len = sizeof(value)},
                   .put = {.created = 1, .version = writes}}};
-    assert_int_equal(past_keep_quiet(past, &version, 0, now_ms), 0);
+    assert_int_equal(past_keep_quiet(past, &version, 0, false, now_ms), 0);
 }
 
 static int found_note(void *context, const struct archive_change *version)
@@ -101,16 +101,6 @@ static void a_version_stays_for_some_seconds_among_its_equals(void **state)
     assert_false(has(&past, "first"));
 }
 
-static void the_writes_before_a_delete_count(void **state)
-{
-    keep(&past, "calm", 3 * PRESENT / SPAN, 2);
-    for (uint64_t revision = 1; revision < PRESENT; revision += 10) {
-        tally_add(&past.tally, "flood", 5, revision, revision == 1);
-    }
-    flood(1, 1000);
-    assert_true(has(&past, "calm"));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -118,7 +108,6 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_version_stays_for_some_seconds_among_its_equals, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(the_writes_before_a_delete_count, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
