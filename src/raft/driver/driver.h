@@ -100,7 +100,7 @@ enum driver_health {
 struct driver_gathered {
     struct raft_append_entries append; /* Not sent yet, if it has entries */
     bool can_wait;                     /* The last commit did without this peer */
-    uint64_t held_ms;                  /* When the first entry of `append` came */
+    uint64_t held_ms, last_ms;         /* When the first and the last entry of `append` came */
     raft_index preferred_for;          /* See driver_prefer */
     raft_index commit_told;            /* By the last message */
     uint64_t announce_ms;              /* When it is to learn of a later commit; 0: never */

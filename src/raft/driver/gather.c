@@ -110,7 +110,8 @@ void driver_gather(struct driver *driver, const struct raft_message *message)
         return;
     }
     const uint64_t now = now_of(driver);
-    const bool races = now / RACE_MS != gathered->held_ms / RACE_MS;
+    const bool races = now / RACE_MS != gathered->last_ms / RACE_MS;
+    gathered->last_ms = now;
     /* It is repeated, or the peer is catching up. */
     const bool is_old = append->prev_log_index + 1 < driver->log.last;
     if (held->n_entries == 0) {
@@ -150,7 +151,7 @@ bool driver_gather_spares(struct driver *driver, raft_id id)
 {
     const struct driver_peer *peer = follower_of(driver, id);
     return peer != NULL && peer->gathered.can_wait &&
-           now_of(driver) < peer->gathered.held_ms + RACE_MS;
+           now_of(driver) < peer->gathered.last_ms + RACE_MS;
 }
 
 /* The message must not name a later commit than its previous entry: the receiver's core would go back

@@ -1,4 +1,4 @@
-/* Messages over TLS: whole, in order, in few writes, and with bounded memory. */
+/* Messages, above all over TLS: whole, in order, in few writes, and with bounded memory. */
 #include "unit/peer/wires_fixture.h"
 
 #include "lib/random.h"
@@ -51,6 +51,21 @@ static void payloads_of_all_sizes_arrive_whole(void **state)
         assert_true(memcmp(bob.payload, bytes + n + 8, n) == 0);
         assert_true(memcmp(bob.payload + n, bytes, n) == 0);
     }
+}
+
+static void a_plain_write_goes_on_where_the_socket_was_full(void **state)
+{
+    static char large[LARGE_BYTES];
+    struct raft_entry entry = entry_of(large, sizeof(large));
+    random_text(1, large, sizeof(large));
+    end_open(&ann, TLS_OFF);
+    end_open(&bob, TLS_OFF);
+    expect_delivery(&ann, &bob);
+    ann.n_done = bob.n_received = 0;
+    send_entries(&ann, &bob, 1, &entry, 1);
+    assert_int_equal(ann.n_done, 0);
+    RUN_UNTIL(bob.n_received == 1 && ann.n_done == 1);
+    assert_true(memcmp(bob.payload, large, sizeof(large)) == 0);
 }
 
 static void a_message_of_many_entries_is_one_write_of_full_records(void **state)
@@ -139,6 +154,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(payloads_of_all_sizes_arrive_whole),
+        TEST(a_plain_write_goes_on_where_the_socket_was_full),
         TEST(a_message_of_many_entries_is_one_write_of_full_records),
         TEST(a_connection_outlives_its_key),
         TEST(messages_for_a_peer_that_does_not_read_are_not_copied),

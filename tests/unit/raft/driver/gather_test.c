@@ -77,10 +77,12 @@ static raft_index writes_pass_on(struct story *story, const struct sim_node *fro
 static void a_follower_that_passes_writes_on_forms_their_majority(void **state)
 {
     struct story story = story_begin(state);
+    sim_run(story.sim, 5); /* No notice of a commit is due any more */
+    sent[story.quick->id] = sent[story.slow->id] = 0;
     const raft_index last = writes_pass_on(&story, story.slow);
     assert_int_equal(sent[story.slow->id], 20);
     assert_in_range(sent[story.quick->id], 0, 1);
-    sim_run(story.sim, SOON_MS); /* Unless it stalls */
+    sim_run(story.sim, SOON_MS - 5); /* Unless it stalls */
     assert_int_equal(story.leader->applied, last);
 }
 
