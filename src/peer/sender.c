@@ -158,6 +158,7 @@ static void on_written(uv_write_t *write, int status)
  * system calls with which libuv ends a write. */
 static bool buffers_try(uv_stream_t *stream, uv_buf_t *buffers, size_t n)
 {
+    assert(buffers[n - 1].len > 0);
     const int written = uv_try_write(stream, buffers, (unsigned)n);
     size_t left = written > 0 ? (size_t)written : 0;
     for (size_t i = 0; i < n; i++) {

@@ -104,7 +104,8 @@ struct driver_gathered {
     raft_index preferred_for;          /* See driver_prefer */
     raft_index commit_told;            /* By the last message */
     uint64_t announce_ms;              /* When it is to learn of a later commit; 0: never */
-    raft_index commit_due; /* It learns of this commit once it has stored the entry; 0: none */
+    raft_index last_rejected;          /* See driver_gather_rejected */
+    raft_index last_sent; /* Where the last message with entries, or the last heartbeat, ended */
 };
 
 struct driver_peer {
@@ -320,10 +321,12 @@ void driver_answered(struct driver *driver, raft_id id,
                      const struct raft_append_entries_result *result);
 /* Sends the core's AppendEntries, now or together with later ones. */
 void driver_gather(struct driver *driver, const struct raft_message *message);
-/* A leader's commit index has moved; a peer has answered; the role has changed. */
+/* A leader's commit index has moved; a message has left; the role has changed. */
 void driver_gather_committed(struct driver *driver);
-void driver_gather_answered(struct driver *driver, struct driver_peer *peer);
+void driver_gather_sent(struct driver_peer *peer, const struct raft_append_entries *append);
 void driver_gather_forget(struct driver *driver);
+/* The peer lacked this entry; 0: none. The notice of its commit may have overtaken it, and is repeated. */
+void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index);
 /* Whether entries flow, and the last commit did without this server. */
 bool driver_gather_spares(struct driver *driver, raft_id id);
 /* When driver_gather_timeout has something to send; UINT64_MAX: never. */

@@ -43,14 +43,11 @@ static uint64_t release_ms(const struct driver *driver, const struct driver_gath
                : UINT64_MAX;
 }
 
-static void append_send(struct driver *driver, struct driver_peer *peer,
-                        struct raft_message message)
+void driver_gather_sent(struct driver_peer *peer, const struct raft_append_entries *append)
 {
-    struct raft_append_entries *append = &message.append_entries;
     const raft_index last = append->prev_log_index + append->n_entries;
-    append->leader_commit = driver->raft.commit_index;
+    peer->gathered.last_sent = last;
     peer->gathered.commit_told = append->leader_commit < last ? append->leader_commit : last;
-    driver_send_entries(driver, &message);
 }
 
 static void entries_release(struct driver *driver, struct driver_peer *peer)
@@ -62,7 +59,8 @@ static void entries_release(struct driver *driver, struct driver_peer *peer)
     gathered->append.n_entries = 0;
     if (message.append_entries.n_entries > 0 && server != NULL) {
         message.server_address = server->address;
-        append_send(driver, peer, message);
+        message.append_entries.leader_commit = driver->raft.commit_index;
+        driver_send_entries(driver, &message);
     }
 }
 
@@ -106,7 +104,7 @@ void driver_gather(struct driver *driver, const struct raft_message *message)
         entries_release(driver, peer);
     }
     if (append->n_entries == 0) {
-        append_send(driver, peer, *message);
+        driver_send_entries(driver, message);
         return;
     }
     const uint64_t now = now_of(driver);
@@ -154,43 +152,30 @@ bool driver_gather_spares(struct driver *driver, raft_id id)
            now_of(driver) < peer->gathered.last_ms + RACE_MS;
 }
 
-/* The message must not name a later commit than its previous entry: the receiver's core would go back
- * to that entry. */
-void driver_gather_answered(struct driver *driver, struct driver_peer *peer)
+/* Tells the peer that the entry is committed: together with the entry, or in a message behind it. That must not
+ * name a later commit than its previous entry: the receiver's core would go back to that entry. */
+static void commit_announce(struct driver *driver, struct driver_peer *peer, raft_index index)
 {
     struct driver_gathered *gathered = &peer->gathered;
     const struct raft_server *server = driver_server_find(driver, peer->id);
-    raft_index match = 0;
-    if (gathered->commit_due <= gathered->commit_told || server == NULL ||
-        !driver_is_leader(driver) || raft_match_index(&driver->raft, peer->id, &match) != 0 ||
-        match < gathered->commit_due || !log_cache_has(&driver->log, match)) {
+    if (index > gathered->append.prev_log_index) {
+        entries_release(driver, peer);
+    }
+    const raft_index last = gathered->last_sent, commit = driver->raft.commit_index;
+    if (index <= gathered->commit_told || last < index || server == NULL ||
+        !log_cache_has(&driver->log, last)) {
         return;
     }
-    raft_index commit = driver->raft.commit_index;
     struct raft_message message = {
         .type = RAFT_APPEND_ENTRIES,
         .server_id = peer->id,
         .server_address = server->address,
         .append_entries = {.term = driver->raft.current_term,
-                           .prev_log_index = match,
-                           .prev_log_term = log_cache_at(&driver->log, match)->term,
-                           .leader_commit = commit < match ? commit : match}};
-    gathered->commit_due = 0;
-    gathered->commit_told = message.append_entries.leader_commit;
+                           .prev_log_index = last,
+                           .prev_log_term = log_cache_at(&driver->log, last)->term,
+                           .leader_commit = commit < last ? commit : last}};
+    driver_gather_sent(peer, &message.append_entries);
     driver_send_plain(driver, &message);
-}
-
-/* Tells the peer that the entry is committed: together with the entry, or as soon as the peer has stored it. */
-static void commit_announce(struct driver *driver, struct driver_peer *peer, raft_index index)
-{
-    struct driver_gathered *gathered = &peer->gathered;
-    if (index > gathered->append.prev_log_index) {
-        entries_release(driver, peer);
-    }
-    if (index > gathered->commit_told && index > gathered->commit_due) {
-        gathered->commit_due = index;
-        driver_gather_answered(driver, peer);
-    }
 }
 
 void driver_hurry(struct driver *driver, raft_id id, raft_index index)
@@ -198,6 +183,18 @@ void driver_hurry(struct driver *driver, raft_id id, raft_index index)
     struct driver_peer *peer = follower_of(driver, id);
     if (peer != NULL) {
         commit_announce(driver, peer, index);
+        driver_timer_arm(driver);
+    }
+}
+
+/* Once for each entry: a peer may reject for a long time. */
+void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index)
+{
+    struct driver_peer *peer = follower_of(driver, id);
+    if (peer != NULL && index == peer->gathered.last_sent && index > peer->gathered.last_rejected) {
+        peer->gathered.last_rejected = index;
+        peer->gathered.commit_told = 0;
+        peer->gathered.announce_ms = now_of(driver) + ANNOUNCE_MS;
         driver_timer_arm(driver);
     }
 }

@@ -227,6 +227,9 @@ void driver_receive(struct driver *driver, struct raft_message *message)
     if (is_vote_of_no_use(driver, message)) {
         return;
     }
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
+        driver_gather_rejected(driver, message->server_id, message->append_entries_result.rejected);
+    }
     if (message->type == RAFT_APPEND_ENTRIES_RESULT &&
         (driver_read_result(driver, message) || is_stale_rejection(driver, message))) {
         return;

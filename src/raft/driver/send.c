@@ -421,6 +421,7 @@ static void send_entries(struct driver *driver, struct driver_peer *peer,
             send_request_free(send);
             break;
         }
+        driver_gather_sent(peer, append);
         left -= n;
         append->prev_log_index += n;
         if (n > 0) {
@@ -472,7 +473,6 @@ void driver_answered(struct driver *driver, raft_id id,
     if (result->rejected == 0) {
         peer->snapshot_due = false;
     }
-    driver_gather_answered(driver, peer);
     if (!peer->snapshot_due) {
         return;
     }

@@ -82,7 +82,9 @@ static void a_follower_that_passes_writes_on_forms_their_majority(void **state)
     const raft_index last = writes_pass_on(&story, story.slow);
     assert_int_equal(sent[story.slow->id], 20);
     assert_in_range(sent[story.quick->id], 0, 1);
-    sim_run(story.sim, SOON_MS - 5); /* Unless it stalls */
+    sim_run(story.sim, 6); /* Unless it stalls */
+    assert_int_equal(story.quick->driver.log.last, last);
+    sim_run(story.sim, SOON_MS);
     assert_int_equal(story.leader->applied, last);
 }
 
@@ -93,6 +95,16 @@ static void a_follower_whose_clients_wait_gets_what_was_held(void **state)
     const unsigned before = sent[story.slow->id];
     driver_hurry(&story.leader->driver, story.slow->id, last);
     assert_int_equal(sent[story.slow->id], before + 1);
+}
+
+static void a_follower_learns_of_a_commit_before_it_has_answered(void **state)
+{
+    struct story story = story_begin(state);
+    const raft_index last = writes_pass_on(&story, story.slow);
+    sim_wait_until_applied(story.sim, story.leader, last);
+    driver_hurry(&story.leader->driver, story.slow->id, last);
+    sim_run(story.sim, 2);
+    assert_int_equal(story.slow->applied, last);
 }
 
 static void read_done(void *owner, int status, raft_index index)
@@ -146,6 +158,7 @@ int main(void)
         SIM_TEST(it_takes_the_place_of_a_follower_that_fails),
         SIM_TEST(a_follower_that_passes_writes_on_forms_their_majority),
         SIM_TEST(a_follower_whose_clients_wait_gets_what_was_held),
+        SIM_TEST(a_follower_learns_of_a_commit_before_it_has_answered),
         SIM_TEST(a_read_soon_asks_the_follower_that_it_has_left_out),
         SIM_TEST(followers_learn_of_the_last_commit_before_a_heartbeat),
         SIM_TEST(a_former_leader_sends_nothing_that_it_held),
