@@ -104,6 +104,11 @@ static size_t aligned(size_t bytes)
     return (bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
 }
 
+void command_compressor_resume(struct command_compressor *compressor)
+{
+    compressor->n_skip = 0;
+}
+
 static void note_in_vain(struct command_compressor *compressor)
 {
     unsigned n = compressor->n_skipped > 0 ? 2 * compressor->n_skipped : 1;

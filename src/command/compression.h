@@ -36,6 +36,8 @@ void command_decompressor_free(struct command_decompressor *decompressor);
  * the next ones are not tried for a while. */
 size_t command_entry_compress(struct command_compressor *compressor, const void *entry,
                               size_t bytes, const void **ret_compressed);
+/* Ends such a while. */
+void command_compressor_resume(struct command_compressor *compressor);
 
 /* The size of the entry inside, as its header says, or `bytes` if the entry is not compressed.
  * Pure. */

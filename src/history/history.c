@@ -10,6 +10,7 @@
 #include "history/past.h"
 #include "history/replaced.h"
 #include "log/reader.h"
+#include "tiers/replaced.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -61,7 +62,7 @@ struct history {
     /* Only for the thread */
     struct past past;
     struct log_reader *reader;
-    struct tiers_reader *values; /* For replaced versions; NULL: none was read lately */
+    struct tiers_reader *values; /* Of the engine; NULL: nothing was read lately */
     uint64_t progress_trimmed;   /* `progress` at the last trim */
     struct news news;            /* The one being read */
     bool lost;                   /* Outcomes are missing: the history must begin anew */
@@ -81,6 +82,14 @@ static void values_close(struct history *history)
         tiers_reader_close(history->values);
         history->values = NULL;
     }
+}
+
+static bool key_find(void *context, const void *key, size_t key_len, struct tiers_meta *ret_meta)
+{
+    struct history *history = context;
+    return (history->values != NULL ||
+            tiers_reader_open(history->options.tiers, &history->values) == 0) &&
+           tiers_reader_peek_meta(history->values, TIERS_SPACE_USER, key, key_len, ret_meta) == 0;
 }
 
 static void files_close(struct history *history)
@@ -191,6 +200,8 @@ static void files_open(struct history *history)
     const struct history_place *place = &history->past.archive.writer.place;
     history->news = (struct news){0}; /* Told while the archive was closed */
     int error = past_open(&history->past, &archive_options);
+    history->past.quiet.find = key_find;
+    history->past.quiet.context = history;
     if (error == 0) {
         error = log_reader_open(options->log_directory, &history->reader);
     }

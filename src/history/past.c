@@ -3,127 +3,52 @@
 
 #include <errno.h>
 
-#define QUIET_SHARE  8
-#define QUIET_FACTOR UINT64_C(10)
-/* A version does not leave sooner for one of its own shelf. In a flood, all would be copied and none would stay. */
-#define QUIET_STAY_MS 10000
+#define SHELVES (1 + QUIET_SHELVES)
 
 int past_open(struct past *past, const struct archive_options *options)
 {
-    static const char *const names[PAST_SHELVES] = {"replaced", "quiet-1", "quiet-2", "quiet-3",
-                                                    "quiet-4"};
     *past = (struct past){0};
     int error = archive_open(&past->archive, options);
-    for (size_t i = 0; i < PAST_SHELVES && error == 0; i++) {
-        struct archive_options own = *options;
-        own.bytes_max /= i == PAST_REPLACED ? 1 : QUIET_SHARE;
-        error = shelf_open(&past->shelves[i], &own, names[i]);
-    }
-    return error;
+    error = error == 0 ? shelf_open(&past->replaced, options, "replaced") : error;
+    return error == 0 ? quiet_open(&past->quiet, &past->archive) : error;
 }
 
 void past_close(struct past *past)
 {
     archive_close(&past->archive);
-    for (size_t i = 0; i < PAST_SHELVES; i++) {
-        shelf_close(&past->shelves[i]);
-    }
+    shelf_close(&past->replaced);
+    quiet_close(&past->quiet);
 }
 
-/* The shelves from `first` on. */
-static int shelves_expire(struct past *past, size_t first, uint64_t stamp_max)
+static uint64_t shelves_bytes(const struct past *past)
 {
-    int error = 0;
-    for (size_t i = first; i < PAST_SHELVES && error == 0; i++) {
-        error = shelf_expire(&past->shelves[i], stamp_max);
-    }
-    return error;
-}
-
-static uint64_t shelves_bytes(const struct past *past, size_t first)
-{
-    uint64_t bytes = 0;
-    for (size_t i = first; i < PAST_SHELVES; i++) {
-        bytes += shelf_bytes(&past->shelves[i]);
-    }
-    return bytes;
+    return shelf_bytes(&past->replaced) + quiet_bytes(&past->quiet);
 }
 
 int past_restart(struct past *past, const struct history_place *place)
 {
-    const int error = shelves_expire(past, 0, UINT64_MAX);
+    int error = shelf_expire(&past->replaced, UINT64_MAX);
+    error = error == 0 ? quiet_expire(&past->quiet, UINT64_MAX) : error;
     past->overflow = 0;
     return error == 0 ? archive_restart(&past->archive, place) : error;
 }
 
 uint64_t past_bytes(const struct past *past)
 {
-    return archive_bytes(&past->archive) + shelves_bytes(past, 0);
+    return archive_bytes(&past->archive) + shelves_bytes(past);
 }
 
 /* ---- Keeping ---- */
 
 int past_keep_replaced(struct past *past, const struct archive_change *version)
 {
-    return shelf_add(&past->shelves[PAST_REPLACED], version, version->until);
-}
-
-/* The first shelf is for keys that, since they were made, had at most one write for each span of the archive. The
- * second one is for those with too few writes to tell. The third one allows QUIET_FACTOR times either. The last one
- * also has deletes, and short-lived keys: locks and jobs seem quiet, since each delete resets their count. */
-static size_t quiet_shelf_of(const struct past *past, const struct archive_change *version,
-                             uint64_t n_later, bool is_deleted)
-{
-    const struct outcome_put *put = &version->entry.put;
-    const uint64_t writes = put->version + n_later;
-    const uint64_t present = past->archive.writer.place.revision;
-    const uint64_t span = present - archive_begin(&past->archive);
-    if (put->version == 0 || (is_deleted && present - put->created < 2 * span)) {
-        return PAST_QUIET + 3;
-    }
-    const uint64_t interval = (present - put->created) / writes;
-    if (interval >= span) {
-        return PAST_QUIET;
-    }
-    if (writes <= PAST_QUIET_VERSIONS) {
-        return PAST_QUIET + 1;
-    }
-    return interval > span / QUIET_FACTOR || writes <= QUIET_FACTOR * PAST_QUIET_VERSIONS
-               ? PAST_QUIET + 2
-               : PAST_QUIET + 3;
-}
-
-int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
-                    bool is_deleted, uint64_t ended_ms)
-{
-    const size_t own = quiet_shelf_of(past, version, n_later, is_deleted);
-    const uint64_t most = past->archive.options.bytes_max / QUIET_SHARE;
-    const uint64_t bytes = version->key_len + version->entry.op.value_len;
-    const uint64_t quieter = shelves_bytes(past, PAST_QUIET) - shelves_bytes(past, own);
-    /* With less room than a volume takes, the shelf would be emptied again and again. */
-    if (quieter + bytes + most / ARCHIVE_PARTS > most) {
-        return 0;
-    }
-    int error = 0;
-    for (size_t i = PAST_SHELVES; i-- > own;) {
-        while (error == 0 && shelves_bytes(past, PAST_QUIET) + bytes > most &&
-               shelf_bytes(&past->shelves[i]) > 0) {
-            if (i == own && ended_ms < shelf_oldest_stamp(&past->shelves[i]) + QUIET_STAY_MS) {
-                return 0;
-            }
-            error = shelf_shrink(&past->shelves[i]);
-        }
-    }
-    return error == 0 ? shelf_add(&past->shelves[own], version, ended_ms) : error;
+    return shelf_add(&past->replaced, version, version->until, 0);
 }
 
 int past_sync(struct past *past)
 {
-    int error = 0;
-    for (size_t i = 0; i < PAST_SHELVES && error == 0; i++) {
-        error = shelf_sync(&past->shelves[i], false);
-    }
-    return error;
+    const int error = shelf_sync(&past->replaced, false);
+    return error == 0 ? shelf_sync(past->quiet.kept, false) : error;
 }
 
 /* ---- Removing ---- */
@@ -132,33 +57,31 @@ int past_sync(struct past *past)
 static int oldest_retire(struct past *past, uint64_t oldest_ms)
 {
     int error = past_retire(past, oldest_ms);
-    error =
-        error == 0 || error == -EBADMSG ? shelf_sync(&past->shelves[PAST_REPLACED], true) : error;
+    error = error == 0 || error == -EBADMSG ? shelf_sync(&past->replaced, true) : error;
     error = error == 0 ? past_sync(past) : error;
     error = error == 0 ? archive_remove_oldest(&past->archive) : error;
-    return error == 0 ? shelf_expire(&past->shelves[PAST_REPLACED], archive_begin(&past->archive))
-                      : error;
+    return error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
 }
 
 /* Nothing is copied then. One volume at a time: the disk may be short for a moment. */
 static int space_make(struct past *past)
 {
     struct archive *archive = &past->archive;
-    if (shelves_bytes(past, PAST_QUIET) > 0) {
-        return shelves_expire(past, PAST_QUIET, UINT64_MAX);
+    if (quiet_bytes(&past->quiet) > 0) {
+        return quiet_expire(&past->quiet, UINT64_MAX);
     }
     if (archive->n_volumes == 0) {
-        return shelves_bytes(past, 0) > 0 ? shelves_expire(past, 0, UINT64_MAX) : -ENOSPC;
+        return shelves_bytes(past) > 0 ? shelf_expire(&past->replaced, UINT64_MAX) : -ENOSPC;
     }
     const int error = archive_remove_oldest(archive);
-    return error == 0 ? shelf_expire(&past->shelves[PAST_REPLACED], archive_begin(archive)) : error;
+    return error == 0 ? shelf_expire(&past->replaced, archive_begin(archive)) : error;
 }
 
 /* How many of the archive's finished volumes are to go. */
 static size_t surplus(const struct past *past, uint64_t oldest_ms)
 {
     const struct archive *archive = &past->archive;
-    size_t n = archive_surplus(archive, oldest_ms, shelves_bytes(past, 0));
+    size_t n = archive_surplus(archive, oldest_ms, shelves_bytes(past));
     while (n < archive->n_volumes && archive->volumes[n].tree.revision < past->overflow) {
         n++;
     }
@@ -172,8 +95,7 @@ static bool is_crowded(const struct past *past)
     const struct archive *archive = &past->archive;
     return archive->writer.rows.n > 0 &&
            (archive->writer.volume.tree.revision < past->overflow ||
-            (archive->n_volumes == 0 &&
-             shelf_bytes(&past->shelves[PAST_REPLACED]) > archive->options.bytes_max));
+            (archive->n_volumes == 0 && shelf_bytes(&past->replaced) > archive->options.bytes_max));
 }
 
 int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted)
@@ -182,14 +104,11 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
     const struct archive_options *options = &archive->options;
     const uint64_t oldest_ms = now_ms > options->age_ms_max ? now_ms - options->age_ms_max : 0;
     *ret_wanted = 0;
-    int error = shelves_expire(past, PAST_QUIET, oldest_ms);
-    for (size_t i = PAST_QUIET; i < PAST_SHELVES && error == 0; i++) {
-        struct shelf *shelf = &past->shelves[i];
-        error = shelf_sync(shelf, shelf->is_open && archive_is_aged(&shelf->archive, now_ms));
-    }
+    int error = quiet_expire(&past->quiet, oldest_ms);
     if (error == 0 && archive_disk_is_short(archive)) {
         return space_make(past);
     }
+    error = error == 0 ? quiet_sift(&past->quiet, now_ms) : error;
     if (error == 0 && (is_crowded(past) || archive_is_aged(archive, now_ms))) {
         error = archive_finish(archive);
     }
@@ -199,6 +118,7 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
             break;
         }
         error = oldest_retire(past, oldest_ms);
+        error = error == 0 ? quiet_sift(&past->quiet, now_ms) : error;
     }
     return error;
 }
@@ -233,23 +153,24 @@ int past_versions(struct past *past, const void *key, size_t key_len, uint64_t b
                   archive_visit visit, void *context)
 {
     struct search search = {.before = before, .gaps = gaps, .visit = visit, .context = context};
-    uint64_t places[PAST_SHELVES];
-    for (size_t i = 0; i < PAST_SHELVES; i++) {
+    struct shelf *shelves[SHELVES] = {&past->replaced, past->quiet.kept, past->quiet.next};
+    uint64_t places[SHELVES];
+    for (size_t i = 0; i < SHELVES; i++) {
         places[i] = UINT64_MAX;
     }
     int error = archive_versions(&past->archive, key, key_len, before, version_visit, &search);
     while (error == 0 && !search.is_over) {
-        uint64_t revisions[PAST_SHELVES] = {0};
+        uint64_t revisions[SHELVES] = {0};
         size_t newest = 0;
-        for (size_t i = 0; i < PAST_SHELVES && error == 0; i++) {
-            error = shelf_find(&past->shelves[i], key, key_len, search.before, &places[i],
-                               revision_take, &revisions[i]);
+        for (size_t i = 0; i < SHELVES && error == 0; i++) {
+            error = shelf_find(shelves[i], key, key_len, search.before, &places[i], revision_take,
+                               &revisions[i]);
             newest = revisions[i] > revisions[newest] ? i : newest;
         }
         if (error != 0 || revisions[newest] == 0) {
             break;
         }
-        error = shelf_find(&past->shelves[newest], key, key_len, search.before, &places[newest],
+        error = shelf_find(shelves[newest], key, key_len, search.before, &places[newest],
                            version_visit, &search);
     }
     return error;

@@ -2,8 +2,7 @@
  *
  *   replaced   versions that a change of the archive has replaced or deleted. With them, each revision of the
  *              archive can be read. Their stamp is that change's revision
- *   quiet-N    the last PAST_QUIET_VERSIONS of each key, within the age and an eighth of the bytes. The higher N,
- *              the more often the key is written, and the sooner it leaves. Their stamp is the time of their end
+ *   quiet-N    the last versions of each key, within the age and an eighth of the bytes: see quiet.h
  *
  * A version gets there when its volume goes and it has a successor (retire.c). If the successor comes later, it comes
  * from the engine (replaced.c). It knows until when it was current. So if one is missing, no other is taken for it.
@@ -13,15 +12,12 @@
 #ifndef TIERKV_HISTORY_PAST_H
 #define TIERKV_HISTORY_PAST_H
 
-#include "history/shelf.h"
-
-#define PAST_QUIET_VERSIONS 10
-
-enum { PAST_REPLACED, PAST_QUIET, PAST_SHELVES = PAST_QUIET + 4 };
+#include "history/quiet.h"
 
 struct past {
     struct archive archive;
-    struct shelf shelves[PAST_SHELVES];
+    struct shelf replaced;
+    struct quiet quiet;
     /* What this revision replaced had no room. So past_trim removes all up to it */
     uint64_t overflow;
 };
@@ -35,10 +31,6 @@ uint64_t past_bytes(const struct past *past);
 
 /* Keeps a version that a change of the archive replaces, or is about to. */
 int past_keep_replaced(struct past *past, const struct archive_change *version);
-/* Keeps a version that ended at that time, if its key is quiet enough. That has had so many writes since.
- * `is_deleted`: the archive has a delete among them. */
-int past_keep_quiet(struct past *past, const struct archive_change *version, uint64_t n_later,
-                    bool is_deleted, uint64_t ended_ms);
 /* Makes what was kept durable, and lets past_versions find it. */
 int past_sync(struct past *past);
 

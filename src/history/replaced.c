@@ -128,7 +128,8 @@ static void record_keep(struct saving *saving, const struct replaced *replaced,
     }
     saving->error = past_keep_replaced(saving->past, &version);
     if (saving->error == 0) {
-        saving->error = past_keep_quiet(saving->past, &version, 1, false, saving->now_ms);
+        const struct quiet_sequel sequel = {.last = replaced->until, .n = 1};
+        saving->error = quiet_keep(&saving->past->quiet, &version, &sequel, saving->now_ms);
     }
 }
 
@@ -187,7 +188,7 @@ int replaced_save(const struct replaced_list *list, struct tiers *tiers,
                   _Atomic uint64_t *n_read, uint64_t *n_lost)
 {
     const struct archive *archive = &past->archive;
-    const struct shelf *shelf = &past->shelves[PAST_REPLACED];
+    const struct shelf *shelf = &past->replaced;
     /* More would only push out the changes that they belong to. */
     const uint64_t bytes_max = shelf_bytes(shelf) + archive->options.bytes_max;
     struct saving saving = {

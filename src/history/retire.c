@@ -12,8 +12,8 @@
 struct fate {
     uint64_t revision; /* Of the row */
     uint64_t until;    /* Of the next change of its key; 0: there is none */
-    uint32_t row, n_later;
-    bool is_deleted; /* By the row, or by a later one */
+    struct quiet_sequel sequel;
+    uint32_t row;
 };
 
 struct retiring {
@@ -60,11 +60,17 @@ static bool is_delete(const struct tree_row *row)
     return row->command % 2 != 0;
 }
 
+static void sequel_note(struct quiet_sequel *sequel, const struct tree_row *row)
+{
+    sequel->last = row->revision > sequel->last ? row->revision : sequel->last;
+    sequel->is_deleted |= is_delete(row);
+}
+
 static void successor_note(struct fate *fate, const struct tree_row *row)
 {
     fate->until = fate->until == 0 || row->revision < fate->until ? row->revision : fate->until;
-    fate->is_deleted |= is_delete(row);
-    fate->n_later++;
+    sequel_note(&fate->sequel, row);
+    fate->sequel.n++;
 }
 
 static int volume_follow(struct retiring *retiring, size_t volume)
@@ -120,11 +126,10 @@ static void fates_complete(struct retiring *retiring)
         struct tree_row row;
         rows_get(&retiring->rows, i, &row);
         if (i > 0 && order_of(retiring, i - 1, &row) == 0) {
-            *fate = (struct fate){.until = fate[-1].revision,
-                                  .n_later = fate[-1].n_later + 1,
-                                  .is_deleted = fate[-1].is_deleted};
+            *fate = (struct fate){.until = fate[-1].revision, .sequel = fate[-1].sequel};
+            fate->sequel.n++;
         }
-        fate->is_deleted |= is_delete(&row);
+        sequel_note(&fate->sequel, &row);
         fate->revision = row.revision;
         fate->row = (uint32_t)i;
     }
@@ -150,7 +155,7 @@ static int version_keep(struct past *past, const struct tree_row *row, const str
     const struct volume *volume = &archive->volumes[0];
     const bool deleted = is_delete(row);
     const bool is_replaced = !deleted && fate->until > volume->last_revision;
-    const bool is_recent = (deleted || fate->until != 0) && fate->n_later < PAST_QUIET_VERSIONS;
+    const bool is_recent = (deleted || fate->until != 0) && fate->sequel.n < QUIET_VERSIONS;
     const uint64_t ended_ms = is_recent ? time_of(archive, fate->until) : 0;
     if (!is_replaced && ended_ms <= oldest_ms) {
         return 0;
@@ -163,7 +168,7 @@ static int version_keep(struct past *past, const struct tree_row *row, const str
     int error = entry_change(&archive->reader, volume, row, &version.entry);
     error = error == 0 && is_replaced ? past_keep_replaced(past, &version) : error;
     return error == 0 && ended_ms > oldest_ms
-               ? past_keep_quiet(past, &version, fate->n_later, fate->is_deleted, ended_ms)
+               ? quiet_keep(&past->quiet, &version, &fate->sequel, ended_ms)
                : error;
 }
 

@@ -56,6 +56,20 @@ void shelf_close(struct shelf *shelf)
     *shelf = (struct shelf){0};
 }
 
+/* By places that the other one does not reach. */
+int shelf_follow(struct shelf *shelf, const struct shelf *other)
+{
+    const struct history_place place = {.revision =
+                                            other->archive.writer.place.revision + UINT32_MAX};
+    const int error = shelf->is_open ? 0 : archive_make(shelf);
+    return error == 0 ? archive_restart(&shelf->archive, &place) : error;
+}
+
+bool shelf_follows(const struct shelf *shelf, const struct shelf *other)
+{
+    return shelf->archive.writer.place.revision > other->archive.writer.place.revision;
+}
+
 /* ---- Adding ---- */
 
 static unsigned char *text_put(unsigned char *at, const void *text, size_t n)
@@ -98,6 +112,9 @@ static int entry_end(struct shelf *shelf)
     command_entry_end(&shelf->writer);
     shelf->writer.next = NULL;
     shelf->compressor = shelf->compressor != NULL ? shelf->compressor : command_compressor_new();
+    if (shelf->compressor != NULL && shelf->is_dense) {
+        command_compressor_resume(shelf->compressor);
+    }
     const size_t bytes =
         shelf->compressor != NULL
             ? command_entry_compress(shelf->compressor, entry.payload, entry.bytes, &compressed)
@@ -110,15 +127,17 @@ static int entry_end(struct shelf *shelf)
     return error == 0 ? archive_add_puts(&shelf->archive, &entry) : error;
 }
 
-int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_t stamp)
+int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_t stamp,
+              unsigned rank)
 {
     unsigned char facts[FACTS_BYTES_MAX];
     const struct command_op *op = &version->entry.op;
-    struct command_op ops[2] = {{.value = facts, .value_len = facts_write(version, facts)},
-                                {.value = op->value,
-                                 .value_len = op->value_len,
-                                 .flags = op->flags,
-                                 .expires_ms = op->expires_ms}};
+    struct command_op ops[2] = {
+        {.value = facts, .value_len = facts_write(version, facts), .flags = rank},
+        {.value = op->value,
+         .value_len = op->value_len,
+         .flags = op->flags,
+         .expires_ms = op->expires_ms}};
     for (size_t i = 0; i < 2; i++) {
         ops[i].type = COMMAND_OP_PUT;
         ops[i].key = version->key;
@@ -167,28 +186,42 @@ int shelf_sync(struct shelf *shelf, bool finish)
 
 /* ---- Removing ---- */
 
-int shelf_shrink(struct shelf *shelf)
+static int oldest_remove(struct shelf *shelf)
 {
     struct archive *archive = &shelf->archive;
-    if (shelf->is_open && archive->n_volumes > 0) {
+    if (archive->n_volumes > 0) {
         return archive_remove_oldest(archive);
     }
     const struct history_place place = archive->writer.place;
-    shelf->writer.next = NULL;
-    return has_begun(shelf) ? archive_restart(archive, &place) : 0;
+    return archive_restart(archive, &place);
 }
 
-uint64_t shelf_oldest_stamp(const struct shelf *shelf)
+/* The first one with a version after that place, or else the one that is being written. */
+static const struct volume *volume_after(const struct shelf *shelf, uint64_t place)
 {
     const struct archive *archive = &shelf->archive;
-    return (archive->n_volumes > 0 ? archive->volumes : &archive->writer.volume)->last_ms;
+    for (size_t i = 0; i < archive->n_volumes; i++) {
+        if (archive->volumes[i].last_revision > place) {
+            return &archive->volumes[i];
+        }
+    }
+    return &archive->writer.volume;
 }
 
 int shelf_expire(struct shelf *shelf, uint64_t stamp_max)
 {
     int error = entry_end(shelf);
-    while (error == 0 && shelf_bytes(shelf) > 0 && shelf_oldest_stamp(shelf) <= stamp_max) {
-        error = shelf_shrink(shelf);
+    while (error == 0 && shelf_bytes(shelf) > 0 && volume_after(shelf, 0)->last_ms <= stamp_max) {
+        error = oldest_remove(shelf);
+    }
+    return error;
+}
+
+int shelf_remove_upto(struct shelf *shelf, uint64_t place)
+{
+    int error = 0;
+    while (error == 0 && shelf_bytes(shelf) > 0 && volume_after(shelf, 0)->last_revision <= place) {
+        error = oldest_remove(shelf);
     }
     return error;
 }
@@ -230,6 +263,19 @@ static bool facts_read(const struct command_op *facts, struct archive_change *ve
     return at == end && address_len % COMMAND_ADDRESS_BYTES == 0;
 }
 
+static bool item_read(const struct archive_change *found, struct shelf_item *ret_item)
+{
+    struct command_view command = found->entry.command;
+    struct command_op facts;
+    command_view_next(&command, &facts);
+    *ret_item = (struct shelf_item){
+        .version = {.key = found->key, .key_len = found->key_len, .entry.op = found->entry.op},
+        .stamp = command.time_ms,
+        .rank = (unsigned)facts.flags,
+        .bytes = 2 * found->key_len + facts.value_len + found->entry.op.value_len};
+    return facts_read(&facts, &ret_item->version);
+}
+
 struct search {
     uint64_t before, place;
     archive_visit visit;
@@ -239,19 +285,15 @@ struct search {
 static int command_visit(void *context, const struct archive_change *found)
 {
     struct search *search = context;
-    struct command_view command = found->entry.command;
-    struct archive_change version = {
-        .key = found->key, .key_len = found->key_len, .entry.op = found->entry.op};
-    struct command_op facts;
-    command_view_next(&command, &facts);
-    if (!facts_read(&facts, &version)) {
+    struct shelf_item item;
+    if (!item_read(found, &item)) {
         return -EBADMSG;
     }
-    if (version.revision >= search->before) {
+    if (item.version.revision >= search->before) {
         return 0;
     }
     search->place = found->revision + 1;
-    const int error = search->visit(search->context, &version);
+    const int error = search->visit(search->context, &item.version);
     return error < 0 ? error : 1;
 }
 
@@ -264,5 +306,38 @@ int shelf_find(struct shelf *shelf, const void *key, size_t key_len, uint64_t be
             ? archive_versions(&shelf->archive, key, key_len, *place, command_visit, &search)
             : 0;
     *place = search.place;
+    return error;
+}
+
+struct walk {
+    const struct entry_reader *reader;
+    uint64_t place;
+    int (*visit)(void *context, const struct shelf_item *item);
+    void *context;
+};
+
+static int walk_visit(void *context, const struct archive_change *found)
+{
+    struct walk *walk = context;
+    struct shelf_item item;
+    if (!item_read(found, &item)) {
+        return -EBADMSG;
+    }
+    item.bytes =
+        SHELF_ITEM_BYTES + item.bytes * walk->reader->stored_bytes / walk->reader->entry_bytes;
+    walk->place = found->revision;
+    return walk->visit(walk->context, &item);
+}
+
+int shelf_walk(struct shelf *shelf, uint64_t *place,
+               int (*visit)(void *context, const struct shelf_item *item), void *context)
+{
+    struct walk walk = {&shelf->archive.reader, *place, visit, context};
+    int error;
+    while ((error = archive_changes(&shelf->archive, "", 0, NULL, 0, walk.place, walk_visit,
+                                    &walk)) == -EBADMSG) {
+        walk.place = volume_after(shelf, walk.place)->last_revision;
+    }
+    *place = walk.place;
     return error;
 }

@@ -203,6 +203,7 @@ static int entry_load(struct entry_reader *reader, const struct volume *volume, 
     reader->volume = volume->number;
     reader->position = position;
     reader->entry_bytes = bytes + outcome.bytes;
+    reader->stored_bytes = stored.bytes;
     return 0;
 }
 

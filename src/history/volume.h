@@ -54,6 +54,7 @@ struct entry_reader {
     size_t memory_bytes;
     struct command_entry_view entry;
     size_t entry_bytes;            /* Decompressed, with its outcome */
+    size_t stored_bytes;           /* As in the file, without that */
     struct outcome_reader outcome; /* At its first change. Zeros: there is none */
     bool is_puts;                  /* The entry is of puts alone */
 };

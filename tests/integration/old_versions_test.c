@@ -232,6 +232,32 @@ static void short_lived_keys_are_not_quiet(void **state)
     cluster_stop(cluster);
 }
 
+/* The first versions of the new keys leave the history while those have fewer writes than the quiet key. */
+static void keys_that_become_busy_leave_the_room_to_quiet_ones(void **state)
+{
+    enum { KEYS = 80 };
+    struct cluster *cluster = cluster_start(1, flags);
+    char path[64];
+    snprintf(path, sizeof(path), "/key/new/0?revision=%" PRIu64, put(cluster, "new/", 0, "first"));
+    for (size_t i = 0; i < (size_t)2 * KEYS; i++) {
+        put(cluster, "new/", (i + 1) / 2, value_of(i, VALUE_BYTES));
+    }
+    history_flood(cluster, 1);
+    free(ask(cluster, "GET", path, NULL));
+    for (size_t i = 0; i < (size_t)10 * KEYS; i++) {
+        put(cluster, "new/", i % KEYS, "");
+    }
+    uint64_t revision = 0;
+    for (size_t i = 0; i < 20; i++) {
+        revision = put(cluster, "quiet/", 0, value_of(i, 2 * VALUE_BYTES));
+    }
+    WAIT_UNTIL(put(cluster, "busy/", 0, "") > 0 &&
+               http_get_status(cluster_address(cluster, 0), path) == 410);
+    history_flood(cluster, 1);
+    expect_at(cluster, "quiet/", 0, revision - 9, value_of(10, 2 * VALUE_BYTES));
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +269,8 @@ int main(void)
         cmocka_unit_test_teardown(quiet_keys_keep_their_last_versions_beside_busy_ones,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_revision_that_lacks_versions_counts_as_compacted,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(keys_that_become_busy_leave_the_room_to_quiet_ones,
                                   cluster_teardown),
         cmocka_unit_test_teardown(short_lived_keys_are_not_quiet, cluster_teardown),
     };

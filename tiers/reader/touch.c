@@ -56,6 +56,30 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
     return status;
 }
 
+int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                           size_t key_len, struct tiers_meta *ret_meta)
+{
+    if (!engine_key_valid(reader->tiers, space, key, key_len)) {
+        return TIERS_INVALID;
+    }
+    const struct tiers_record *record = NULL;
+    const enum hot_found found = hot_peek(reader->tiers->hot, record_key_hash(space, key, key_len),
+                                          space, key, key_len, &record);
+    if (found != HOT_MISS) {
+        *ret_meta = *tiers_record_meta(record);
+        tiers_record_release(record);
+        return found == HOT_HIT ? 0 : TIERS_NOT_FOUND;
+    }
+    struct warm_item item = {0};
+    int error = warm_read_begin(reader->warm_read);
+    if (error == 0) {
+        error = warm_get(reader->warm_read, space, key, key_len, &item);
+        warm_read_end(reader->warm_read);
+    }
+    *ret_meta = item.meta;
+    return error;
+}
+
 static void touch_done(struct tiers_read *read, int status, const struct tiers_record *record)
 {
     (void)read;
