@@ -52,13 +52,13 @@
 
 #define ERROR_TEXT_BYTES 512
 
-#define TIGHT_MEMORY_BYTES (1ull << 30)
-#define ARENAS             4 /* As in malloc_conf */
+#define DECAY_S_MAX 10 /* jemalloc's default */
+#define ARENAS      4  /* As in malloc_conf */
 
 /* Read by jemalloc before main.
  *
  * - The budget of the hot tier is a promise about resident memory. So a thread of jemalloc's own gives
- *   freed pages back after a second.
+ *   freed pages back: see allocator_fit.
  * - Few arenas: records are allocated on one thread and freed on another, and each arena keeps pages.
  * - libh2o takes 4 KiB for each request. A thread would cache only 20 of those, and hundreds of
  *   requests are under way.
@@ -228,22 +228,26 @@ static unsigned http_loops(const struct node *node)
     return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
 }
 
-/* With little memory, the unused parts of huge pages and the freed pages of one second would exceed the reserve. */
-static void allocator_tighten(void)
+/* The reserve must hold freed pages until they go back, and the unused parts of huge pages. A page that is used
+ * again before that costs no fault. So pages stay a second for each GiB, but no longer than one beside a hot tier of a set size. */
+static void allocator_fit(uint64_t memory_bytes, bool hot_is_fixed)
 {
     int (*control)(const char *, void *, size_t *, void *, size_t);
-    ssize_t at_once = 0;
+    const uint64_t gib = memory_bytes >> 30, seconds_max = hot_is_fixed ? 1 : DECAY_S_MAX;
+    ssize_t decay_ms = 1000 * (ssize_t)(gib < seconds_max ? gib : seconds_max);
 
-    (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    if (gib == 0) {
+        (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    }
     *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
     if (control == NULL) {
         return; /* Built without jemalloc */
     }
-    (void)control("arenas.dirty_decay_ms", NULL, NULL, &at_once, sizeof(at_once));
+    (void)control("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof(decay_ms));
     for (int i = 0; i < ARENAS; i++) { /* It fails for an arena that is not made yet */
         char name[48];
         snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
-        (void)control(name, NULL, NULL, &at_once, sizeof(at_once));
+        (void)control(name, NULL, NULL, &decay_ms, sizeof(decay_ms));
     }
 }
 
@@ -262,9 +266,7 @@ static void memory_share(struct node *node)
     }
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), http_loops(node), &node->memory);
-    if (bytes < TIGHT_MEMORY_BYTES) {
-        allocator_tighten();
-    }
+    allocator_fit(bytes, node->memory.hot.fixed);
     log_info("memory", LOG_U64("memory_bytes", bytes), LOG_U64("hot_bytes", node->memory.hot.bytes),
              LOG_U64("buffers_bytes_max", node->memory.buffers.bytes),
              LOG_U64("operations_bytes_max", node->memory.operations.bytes),
