@@ -21,6 +21,8 @@
 struct inbox {
     alignas(64) _Atomic(struct inbox_item *) newest;
     atomic_uint producers; /* In a put or wake; inbox_free() waits for them */
+    _Atomic uint64_t
+        signals; /* What the eventfd has, or is about to get. With none it needs no reset */
     int fd;
 };
 
@@ -32,6 +34,7 @@ struct inbox *inbox_new(void)
     }
     atomic_init(&inbox->newest, NULL);
     atomic_init(&inbox->producers, 0);
+    atomic_init(&inbox->signals, 0);
     inbox->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (inbox->fd < 0) {
         int error = errno;
@@ -69,6 +72,7 @@ static void signal_consumer(struct inbox *inbox)
 {
     const uint64_t one = 1;
     ssize_t n;
+    atomic_fetch_add(&inbox->signals, one);
     do {
         n = write(inbox->fd, &one, sizeof(one));
     } while (n < 0 && errno == EINTR);
@@ -122,14 +126,22 @@ void inbox_wake(struct inbox *inbox)
     producer_leave(inbox);
 }
 
-struct inbox_item *inbox_take(struct inbox *inbox)
+static void signals_reset(struct inbox *inbox)
 {
-    uint64_t count;
+    uint64_t count = 0;
     ssize_t n;
     do {
         n = read(inbox->fd, &count, sizeof(count));
     } while (n < 0 && errno == EINTR);
     assert(n == (ssize_t)sizeof(count) || errno == EAGAIN);
+    atomic_fetch_sub(&inbox->signals, count);
+}
+
+struct inbox_item *inbox_take(struct inbox *inbox)
+{
+    if (atomic_load(&inbox->signals) != 0) {
+        signals_reset(inbox);
+    }
     return reversed(atomic_exchange_explicit(&inbox->newest, NULL, memory_order_acquire));
 }
 

@@ -12,6 +12,8 @@
 /* Entries are read together: so many bytes of the log, or after this time. */
 #define PIECE_BYTES (512u << 10)
 #define PIECE_MS    500
+/* How often the log is asked whether a piece is full. */
+#define LOOK_MS 10
 /* The engine waits for the history at most this long. */
 #define LIMIT_MS_MAX 10000
 /* Writes wait at most this long for an engine that waits for the history. */
@@ -236,7 +238,8 @@ void history_feed_turn(struct replica *replica)
     if (history != NULL && replica->history_feed.limit != UINT64_MAX) {
         flush_limit(replica);
     }
-    if (index == 0) {
+    if (index == 0 || (replica_now_ms(replica) < replica->history_feed.looked_ms + LOOK_MS &&
+                       !history_hurries(history) && !is_urgent(&replica->history_feed))) {
         return;
     }
     struct log *log = replica->backend.log;
@@ -250,6 +253,7 @@ void history_feed_turn(struct replica *replica)
     struct log_place place;
     if (index != HISTORY_LOST && log_locate(log, index, &place) == 0) {
         if (can_wait(replica, &place)) {
+            replica->history_feed.looked_ms = replica_now_ms(replica);
             return;
         }
         replica->history_feed.waits_ms = 0;

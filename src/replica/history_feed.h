@@ -19,6 +19,7 @@ struct state_effects;
 /* NULL: this node keeps none. Only history_feed.c writes it. */
 struct history_feed {
     struct history *history;
+    uint64_t looked_ms;   /* When it was last found that it can wait */
     uint64_t waits_ms;    /* Since when it could be told more; 0: it could not */
     uint64_t limit;       /* Of the engine's flushes */
     uint64_t limited_ms;  /* Since when */
