@@ -496,6 +496,30 @@ static void idle_spins(uv_idle_t *idle)
     (void)idle; /* Active only to keep the loop from sleeping */
 }
 
+static void linger_ends(uv_timer_t *timer)
+{
+    (void)timer; /* A turn follows */
+}
+
+/* One packet takes a response, the news of its commit, and the few writes that have waited for that. */
+static void writes_turn(struct replica *replica)
+{
+    const struct propose *propose = &replica->propose;
+    wire_cork(replica->wire, true);
+    const bool responds = replica->server.done != NULL;
+    forward_turn(replica);
+    wire_cork(replica->wire, responds && propose->lingers_until_ms != 0);
+    session_orphans_turn(replica);
+    propose_pump(replica);
+    wire_cork(replica->wire, false);
+    if (propose->lingers_until_ms != 0) {
+        uv_timer_start(&replica->loop.linger, linger_ends,
+                       propose->lingers_until_ms - replica_now_ms(replica), 0);
+    } else {
+        uv_timer_stop(&replica->loop.linger);
+    }
+}
+
 /* Handles the results of the last wait. */
 static void turn_settle(struct replica *replica)
 {
@@ -514,11 +538,7 @@ static void turn_settle(struct replica *replica)
     change_advance(replica);
     propose_resume(replica);
     catch_up_turn(replica);
-    wire_cork(replica->wire, true); /* A response and the news of its commit */
-    forward_turn(replica);
-    wire_cork(replica->wire, false);
-    session_orphans_turn(replica);
-    propose_pump(replica);
+    writes_turn(replica);
     leader_lease_settle(&replica->leader_lease, &replica->driver);
     history_feed_turn(replica);
     status_refresh(replica);
@@ -577,6 +597,7 @@ void replica_loop_close(struct replica *replica)
     uv_close((uv_handle_t *)&loop->wake, NULL);
     uv_close((uv_handle_t *)&loop->raft_timer, NULL);
     uv_close((uv_handle_t *)&loop->housekeeping, NULL);
+    uv_close((uv_handle_t *)&loop->linger, NULL);
     uv_close((uv_handle_t *)&loop->prepare, NULL);
     uv_close((uv_handle_t *)&loop->check, NULL);
     uv_close((uv_handle_t *)&loop->idle, NULL);
@@ -635,6 +656,7 @@ int replica_loop_open(struct replica *replica)
     }
     uv_timer_init(&loop->uv, &loop->raft_timer);
     uv_timer_init(&loop->uv, &loop->housekeeping);
+    uv_timer_init(&loop->uv, &loop->linger);
     uv_prepare_init(&loop->uv, &loop->prepare);
     uv_check_init(&loop->uv, &loop->check);
     uv_idle_init(&loop->uv, &loop->idle);

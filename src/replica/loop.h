@@ -18,6 +18,7 @@ struct replica_loop {
     uv_async_t wake;
     uv_timer_t raft_timer;
     uv_timer_t housekeeping;
+    uv_timer_t linger; /* Ends the wait of pending writes */
     uv_prepare_t prepare;
     uv_check_t check;
     uv_idle_t idle;   /* Active while more entries can be applied: keeps the loop from sleeping */

@@ -93,8 +93,7 @@ static struct propose_batch *batch_gather(struct propose *propose, size_t n, voi
     if (batch == NULL) {
         return NULL;
     }
-    batch->next = NULL;
-    batch->n = n;
+    *batch = (struct propose_batch){.n = n};
     struct command_entry_writer writer;
     command_entry_begin(&writer, entry);
     for (size_t i = 0; i < n; i++) {
@@ -200,17 +199,44 @@ bool propose_waits_for_flush(struct replica *replica)
            !tiers_apply_ready(replica->tiers);
 }
 
-void propose_pump(struct replica *replica)
+static bool lingers(struct replica *replica)
 {
     struct propose *propose = &replica->propose;
+    const struct propose_batch *batch = propose->batches;
+    if (batch == NULL) {
+        return false;
+    }
+    struct linger_load load = {.submitted_ms = batch->submitted_ms, .stored_ms = batch->stored_ms};
+    load.n_pending = batch_choose(replica, &load.pending_bytes);
+    for (; batch != NULL; batch = batch->next) {
+        load.n_in_flight += batch->n;
+    }
+    propose->lingers_until_ms = linger_until_ms(&propose->linger, &load, replica_now_ms(replica));
+    return propose->lingers_until_ms != 0;
+}
+
+static void pump(struct replica *replica, bool may_linger)
+{
+    struct propose *propose = &replica->propose;
+    struct propose_batch *first = propose->batches;
+    if (first != NULL && first->stored_ms == 0 &&
+        first->index <= replica->driver.raft.last_stored) {
+        first->stored_ms = replica_now_ms(replica);
+    }
+    propose->lingers_until_ms = 0;
     while (propose->pending != NULL && driver_is_leader(&replica->driver) &&
            !driver_transferring(&replica->driver) &&
            propose->n_batches < replica->options.entries_in_flight_max &&
-           !propose_waits_for_flush(replica)) {
+           !propose_waits_for_flush(replica) && !(may_linger && lingers(replica))) {
         if (!batch_submit(replica)) {
             break;
         }
     }
+}
+
+void propose_pump(struct replica *replica)
+{
+    pump(replica, true);
 }
 
 void propose_internal(struct replica *replica, void *command, size_t bytes)
@@ -224,7 +250,7 @@ void propose_internal(struct replica *replica, void *command, size_t bytes)
     operation->command = command;
     operation->command_bytes = bytes;
     propose_take(replica, operation);
-    propose_pump(replica);
+    pump(replica, false);
 }
 
 static struct state_result *results_reserve(struct propose *propose, size_t n)

@@ -3,6 +3,8 @@
 #ifndef TIERKV_REPLICA_PROPOSE_H
 #define TIERKV_REPLICA_PROPOSE_H
 
+#include "replica/linger.h"
+
 #include <raft.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,6 +20,7 @@ struct propose_batch {
     raft_index index;
     raft_term term;
     uint64_t submitted_ms;
+    uint64_t stored_ms; /* When this node's log had it; 0: not yet */
     size_t n;
     struct replica_operation *operations[];
 };
@@ -31,6 +34,8 @@ struct propose {
     struct propose_batch *batches; /* Entries in flight, by index */
     struct propose_batch **batches_end;
     size_t n_batches;
+    struct lingering linger;
+    uint64_t lingers_until_ms; /* Pending writes wait for more until then; 0: they do not */
     struct command_compressor *compressor; /* NULL: entries are not compressed */
     struct state_result *results;
     size_t results_capacity;
@@ -48,7 +53,8 @@ void propose_hold(struct replica *replica, struct replica_operation *operation);
 /* Proposes a command of the replica itself; nobody receives the result. Takes ownership of
  * `command` (from malloc; NULL: out of memory). */
 void propose_internal(struct replica *replica, void *command, size_t bytes);
-/* Puts pending writes into entries, as far as the log and the engine take them. */
+/* Puts pending writes into entries, as far as the log and the engine take them. Call it again at
+ * lingers_until_ms. */
 void propose_pump(struct replica *replica);
 /* Applies the commands of a committed entry and returns its operations. 0 or a TIERS_ code. */
 int propose_apply(struct replica *replica, raft_index index, raft_term term,

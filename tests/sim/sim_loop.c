@@ -257,6 +257,12 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb run, uint64_t timeout, uint64_
     return 0;
 }
 
+int uv_timer_stop(uv_timer_t *timer)
+{
+    handle_of(timer)->active = false;
+    return 0;
+}
+
 /* Handles that run in each turn, in a phase of their own. */
 #define PHASE_HANDLE(name, TYPE)                                                                   \
     int uv_##name##_init(uv_loop_t *uv, uv_##name##_t *handle)                                     \

@@ -14,7 +14,7 @@
  * Safety does not depend on any of this: Raft allows every message to be late. Nothing here fails. */
 #include "raft/driver/driver.h"
 
-#define GATHER_MS   4
+#define GATHER_MS   8
 #define ANNOUNCE_MS 2
 #define RACE_MS     100
 

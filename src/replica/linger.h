@@ -1,0 +1,25 @@
+/* Whether pending writes wait for the entry in flight, so that more of them share the next one.
+ *
+ * A log takes one write at a time. So an entry that follows another at once would wait on each node anyway, and
+ * cost messages of its own. Followers that are near answer soon after the leader's disk; others are not waited for. */
+#ifndef TIERKV_REPLICA_LINGER_H
+#define TIERKV_REPLICA_LINGER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* Begins as zeros. */
+struct lingering {
+    uint64_t crowded_until_ms;
+};
+
+struct linger_load {
+    size_t n_pending, pending_bytes, n_in_flight; /* Writes */
+    /* Of the oldest entry in flight. stored_ms 0: the leader's log does not have it yet */
+    uint64_t submitted_ms, stored_ms;
+};
+
+/* Until when they wait, unless the load changes. 0: they do not. */
+uint64_t linger_until_ms(struct lingering *linger, const struct linger_load *load, uint64_t now_ms);
+
+#endif

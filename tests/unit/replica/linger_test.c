@@ -1,0 +1,54 @@
+/* When pending writes wait for the entry in flight. */
+#include "replica/linger.h"
+
+#include "lib/test.h"
+
+#define T 1000
+
+static uint64_t until(struct linger_load load, uint64_t now_ms)
+{
+    load.submitted_ms = T;
+    return linger_until_ms(&(struct lingering){0}, &load, now_ms);
+}
+
+static void the_wait_ends_if_the_disk_is_slow_or_followers_are_far(void **state)
+{
+    struct linger_load load = {.n_pending = 2, .n_in_flight = 1};
+    assert_int_equal(until(load, T), T + 6);
+    assert_int_equal(until(load, T + 6), 0);
+    load.stored_ms = T + 1;
+    assert_int_equal(until(load, T + 1), T + 3);
+    assert_int_equal(until(load, T + 3), 0);
+    load.stored_ms = T + 5;
+    assert_int_equal(until(load, T + 5), T + 6);
+}
+
+static void first_many_or_large_writes_do_not_wait(void **state)
+{
+    assert_int_equal(until((struct linger_load){.n_pending = 5}, T), 0);
+    assert_int_equal(until((struct linger_load){.n_pending = 16, .n_in_flight = 5}, T), 0);
+    assert_int_equal(
+        until((struct linger_load){.n_pending = 1, .pending_bytes = 1 << 16, .n_in_flight = 5}, T),
+        0);
+}
+
+static void two_writers_wait_only_if_there_were_more_of_late(void **state)
+{
+    struct lingering linger = {0};
+    struct linger_load two = {.n_pending = 1, .n_in_flight = 1, .submitted_ms = T};
+    assert_int_equal(linger_until_ms(&linger, &two, T), 0);
+    assert_int_equal(linger_until_ms(&linger, &(struct linger_load){.n_pending = 3}, T), 0);
+    assert_int_equal(linger_until_ms(&linger, &two, T), T + 6);
+    two.submitted_ms = T + 100;
+    assert_int_equal(linger_until_ms(&linger, &two, T + 100), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_wait_ends_if_the_disk_is_slow_or_followers_are_far),
+        cmocka_unit_test(first_many_or_large_writes_do_not_wait),
+        cmocka_unit_test(two_writers_wait_only_if_there_were_more_of_late),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
