@@ -108,7 +108,7 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
     if (error == 0 && archive_disk_is_short(archive)) {
         return space_make(past);
     }
-    error = error == 0 ? quiet_sift(&past->quiet, now_ms) : error;
+    error = error == 0 ? quiet_sift(&past->quiet, now_ms, false) : error;
     if (error == 0 && (is_crowded(past) || archive_is_aged(archive, now_ms))) {
         error = archive_finish(archive);
     }
@@ -117,8 +117,9 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
             *ret_wanted = archive->volumes[n - 1].last_revision;
             break;
         }
-        error = oldest_retire(past, oldest_ms);
-        error = error == 0 ? quiet_sift(&past->quiet, now_ms) : error;
+        error = quiet_sift(&past->quiet, now_ms, true);
+        error = error == 0 ? oldest_retire(past, oldest_ms) : error;
+        error = error == 0 ? quiet_sift(&past->quiet, now_ms, false) : error;
     }
     return error;
 }

@@ -10,12 +10,12 @@
 #define RANK_BUSIEST  (QUIET_RANKS - 2)
 #define RANK_OUTDATED (QUIET_RANKS - 1) /* Not among the last versions of its key */
 #define RISING_FACTOR 16
-#define SPARED_SHARE  4
+#define SPARED_SHARE  8
 
 /* Of one call. Each version may cost a read of the SSD. */
 #define STEP_VERSIONS 8192
 #define STEP_BYTES    (8u << 20)
-/* Between two siftings: this time, and so many times what the last one took. */
+/* Between two siftings: so many times what the last one took, and without a hurry this time more. */
 #define REST_MS     5000
 #define REST_FACTOR 10
 
@@ -66,7 +66,9 @@ int quiet_open(struct quiet *quiet, const struct archive *archive)
     }
     /* A move that was cut short goes on. It repeats a part of a volume, which does no harm. */
     quiet->phase = shelf_bytes(quiet->next) > 0 ? QUIET_MOVES : QUIET_RESTS;
-    quiet->last_rank = RANK_OUTDATED;
+    for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
+        quiet->quotas[rank] = UINT64_MAX;
+    }
     quiet->tally.bytes[RANK_BUSIEST] = quiet_bytes(quiet);
     return 0;
 }
@@ -119,24 +121,32 @@ static bool is_rising(const struct quiet *quiet, const struct tiers_meta *key)
     return interval < span_of(quiet) && present_of(quiet) <= key->mod_revision + 2 * interval;
 }
 
-/* There are four ranks for each doubling of the writes. A rising key is taken to go on: many new ones would push
- * out the quiet keys, for versions that are soon outdated. Few writes may rise by chance, so some are spared that. */
-static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
-                        const struct tiers_meta *key, uint64_t bytes)
+/* Four ranks for each doubling. */
+static unsigned rank_of_writes(uint64_t writes)
 {
-    uint64_t writes = writes_within_age(quiet, key);
-    if (is_rising(quiet, key)) {
-        const bool is_spared =
-            writes <= QUIET_VERSIONS && tally->spared + bytes <= limit_of(quiet) / SPARED_SHARE;
-        tally->spared += is_spared ? bytes : 0;
-        writes *= is_spared ? 1 : RISING_FACTOR;
-    }
     unsigned rank = 0;
     for (; writes >= 8; writes /= 2) {
         rank += 4;
     }
     rank += (unsigned)writes;
     return rank < RANK_BUSIEST ? rank : RANK_BUSIEST;
+}
+
+/* Many rising keys would push out the quiet ones, for versions that are soon outdated. So beyond the first ones of
+ * a rank, they are taken to go on. */
+static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
+                        const struct tiers_meta *key, uint64_t bytes)
+{
+    const uint64_t writes = writes_within_age(quiet, key);
+    const unsigned rank = rank_of_writes(writes);
+    if (!is_rising(quiet, key)) {
+        return rank;
+    }
+    if (tally->spared[rank] + bytes > limit_of(quiet) / SPARED_SHARE) {
+        return rank_of_writes(RISING_FACTOR * writes);
+    }
+    tally->spared[rank] += bytes;
+    return rank;
 }
 
 /* The versions of a key that was deleted keep their last rank. */
@@ -217,9 +227,7 @@ static int item_visit(void *context, const struct shelf_item *item)
     int error = 0;
     if (quiet->phase == QUIET_COUNTS) {
         quiet->seen.bytes[rank] += item->bytes;
-    } else if (rank < quiet->last_rank ||
-               (rank == quiet->last_rank &&
-                quiet->seen.bytes[rank] + item->bytes <= quiet->last_bytes)) {
+    } else if (quiet->seen.bytes[rank] + item->bytes <= quiet->quotas[rank]) {
         quiet->seen.bytes[rank] += item->bytes;
         error = item_move(quiet, item, rank);
     } else {
@@ -235,25 +243,28 @@ static bool is_overfull(const struct quiet *quiet)
     return quiet_bytes(quiet) > limit_of(quiet) + limit_of(quiet) / WORTH;
 }
 
-static bool is_due(const struct quiet *quiet, uint64_t now_ms)
+static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
 {
-    return is_overfull(quiet) ||
-           (quiet_bytes(quiet) > limit_of(quiet) / 2 && now_ms >= quiet->rests_until_ms &&
-            present_of(quiet) != quiet->begun_revision);
+    return is_overfull(quiet) || (quiet_bytes(quiet) > limit_of(quiet) / 2 &&
+                                  now_ms >= quiet->rests_until_ms + (hurries ? 0 : REST_MS) &&
+                                  present_of(quiet) != quiet->begun_revision);
 }
 
-/* Finds the rank at which the room ends. The items share what the files take beyond them. */
+/* Gives the room to the ranks in their order. A small one stays all the same: it would free next to nothing.
+ * The items share what the files take beyond them. */
 static void move_plan(struct quiet *quiet)
 {
     const struct quiet_tally *tally = &quiet->tally;
     uint64_t room = (uint64_t)((double)bytes_from(tally, 0) * (double)limit_of(quiet) /
                                (double)quiet_bytes(quiet));
-    unsigned rank = 0;
-    for (; rank < RANK_BUSIEST && tally->bytes[rank] <= room; rank++) {
-        room -= tally->bytes[rank];
+    uint64_t spare = limit_of(quiet) / WORTH / 2;
+    for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
+        const uint64_t beyond = without(tally->bytes[rank], room);
+        const bool fits = beyond <= spare;
+        quiet->quotas[rank] = !fits ? room : room > 0 ? UINT64_MAX : beyond;
+        spare -= fits ? beyond : 0;
+        room = without(room, tally->bytes[rank]);
     }
-    quiet->last_rank = rank;
-    quiet->last_bytes = room;
     quiet->volume_ms = 0;
 }
 
@@ -276,16 +287,16 @@ static int pass_end(struct quiet *quiet, uint64_t now_ms)
     }
     const uint64_t took_ms = quiet->begun_ms != 0 ? without(now_ms, quiet->begun_ms) : 0;
     quiet->phase = QUIET_RESTS;
-    quiet->rests_until_ms = now_ms + REST_MS + REST_FACTOR * took_ms;
+    quiet->rests_until_ms = now_ms + REST_FACTOR * took_ms;
     return 0;
 }
 
-int quiet_sift(struct quiet *quiet, uint64_t now_ms)
+int quiet_sift(struct quiet *quiet, uint64_t now_ms, bool hurries)
 {
     struct shelf *kept = quiet->kept;
     struct step step = {.quiet = quiet};
     int error = shelf_sync(kept, kept->is_open && archive_is_aged(&kept->archive, now_ms));
-    if (quiet->phase == QUIET_RESTS && is_due(quiet, now_ms)) {
+    if (quiet->phase == QUIET_RESTS && is_due(quiet, now_ms, hurries)) {
         quiet->begun_ms = now_ms;
         quiet->begun_revision = present_of(quiet);
         pass_begin(quiet);

@@ -23,7 +23,7 @@ typedef bool (*quiet_find)(void *context, const void *key, size_t key_len,
 
 struct quiet_tally {
     uint64_t bytes[QUIET_RANKS];
-    uint64_t spared; /* See rank_of */
+    uint64_t spared[QUIET_RANKS]; /* See rank_of */
 };
 
 struct quiet {
@@ -37,9 +37,8 @@ struct quiet {
     enum { QUIET_RESTS, QUIET_COUNTS, QUIET_MOVES } phase;
     uint64_t place; /* Of the pass, on `kept` */
     struct quiet_tally seen;
-    unsigned last_rank;  /* A move takes all before this rank, */
-    uint64_t last_bytes; /* and so much of it */
-    uint64_t volume_ms;  /* The first stamp in the newest volume of `next` */
+    uint64_t quotas[QUIET_RANKS]; /* What a move takes of each rank */
+    uint64_t volume_ms;           /* The first stamp in the newest volume of `next` */
     uint64_t begun_ms, begun_revision, rests_until_ms;
 };
 
@@ -60,7 +59,7 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
                const struct quiet_sequel *sequel, uint64_t ended_ms);
 /* Removes the volumes whose versions have all ended by then. */
 int quiet_expire(struct quiet *quiet, uint64_t ended_ms);
-/* Does a bounded part of the sifting, if that is due. */
-int quiet_sift(struct quiet *quiet, uint64_t now_ms);
+/* Does a bounded part of the sifting, if that is due. `hurries`: many versions are about to come. */
+int quiet_sift(struct quiet *quiet, uint64_t now_ms, bool hurries);
 
 #endif

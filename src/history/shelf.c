@@ -323,8 +323,8 @@ static int walk_visit(void *context, const struct archive_change *found)
     if (!item_read(found, &item)) {
         return -EBADMSG;
     }
-    item.bytes =
-        SHELF_ITEM_BYTES + item.bytes * walk->reader->stored_bytes / walk->reader->entry_bytes;
+    item.bytes = SHELF_ITEM_BYTES + found->key_len +
+                 item.bytes * walk->reader->stored_bytes / walk->reader->entry_bytes;
     walk->place = found->revision;
     return walk->visit(walk->context, &item);
 }

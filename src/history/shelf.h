@@ -20,7 +20,7 @@ struct shelf_item {
     struct archive_change version;
     uint64_t stamp;
     unsigned rank;
-    uint64_t bytes; /* About what it takes on the disk */
+    uint64_t bytes; /* About what it takes on the disk, with its key in the directory */
 };
 
 struct shelf {

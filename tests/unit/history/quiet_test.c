@@ -109,7 +109,7 @@ static void sift(void)
 {
     now_ms += 6000;
     past.archive.writer.place.revision++;
-    assert_int_equal(quiet_sift(&past.quiet, now_ms), 0);
+    assert_int_equal(quiet_sift(&past.quiet, now_ms, false), 0);
 }
 
 /* Offers twice what there is room for. Returns the first key. */
@@ -150,9 +150,9 @@ static void a_version_gives_way_only_to_quieter_keys(void **state)
         add(settled(writes[i]));
     }
     for (size_t i = 0; i < n; i++) {
-        assert_int_equal(versions_of(flood(settled(writes[i]))), 1);
-        if (i > 1) { /* A little of the rank before may wait for the next move */
-            assert_int_equal(versions_of(i - 2), 0);
+        const size_t first = flood(settled(writes[i]));
+        for (size_t key = first; key < first + 80; key++) {
+            assert_int_equal(versions_of(key), 1);
         }
         for (size_t key = i; key < n; key++) {
             assert_int_equal(versions_of(key), 1);
@@ -170,7 +170,8 @@ static void keys_that_have_become_busy_give_their_room_up(void **state)
     for (size_t key = first; key < n_keys; key++) {
         keys[key] = settled(QUIET_VERSIONS + 1);
     }
-    sift();
+    past.archive.writer.place.revision++;
+    assert_int_equal(quiet_sift(&past.quiet, now_ms, true), 0);
     assert_int_equal(versions_of(first), 0);
     assert_int_equal(versions_of(flood(settled(40))), 1);
     assert_int_equal(versions_of(stays), 1);
@@ -182,17 +183,25 @@ static void new_keys_that_are_still_written_take_only_a_part(void **state)
     const size_t old = flood(settled(40));
     assert_int_equal(versions_of(flood(rising(4))), 1);
     assert_int_equal(versions_of(old + 50), 1);
+    assert_int_equal(versions_of(add(rising(16))), 1);
+}
+
+static void a_few_busier_keys_stay_beside_many_quieter_ones(void **state)
+{
+    const size_t few = add(settled(40));
+    flood(settled(3));
+    flood(settled(2));
+    assert_int_equal(versions_of(few), 1);
 }
 
 static void writes_before_the_age_do_not_count(void **state)
 {
     past.archive.writer.volume.first_ms = 1;
     past.archive.writer.volume.last_ms = AGE_MS;
-    const size_t old = add(settled(300));
+    const size_t old = flood(settled(300));
     flood((struct tiers_meta){
         .create_revision = PRESENT - SPAN, .mod_revision = PRESENT - SPAN + 20, .version = 20});
-    assert_int_equal(versions_of(add(settled(300))), 1);
-    assert_int_equal(versions_of(old), 1);
+    assert_int_equal(versions_of(old + 50), 1);
 }
 
 static void versions_count_as_they_are_stored(void **state)
@@ -273,6 +282,7 @@ int main(void)
         TEST(a_version_gives_way_only_to_quieter_keys),
         TEST(keys_that_have_become_busy_give_their_room_up),
         TEST(new_keys_that_are_still_written_take_only_a_part),
+        TEST(a_few_busier_keys_stay_beside_many_quieter_ones),
         TEST(writes_before_the_age_do_not_count),
         TEST(versions_count_as_they_are_stored),
         TEST(moved_versions_expire_in_time),
