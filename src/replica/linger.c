@@ -11,18 +11,40 @@
 #define SUBMITTED_MS_MAX 6
 #define STORED_MS_MAX    2 /* At least one, by a clock of milliseconds */
 
+/* A wait that runs out adds this much doubt, and any other takes 1 away. */
+#define DOUBT_STEP 4
+#define DOUBT_MAX  24
+#define PAUSE_MS   500
+
+static uint64_t deadline_of(const struct linger_load *load)
+{
+    const uint64_t latest_ms = load->submitted_ms + SUBMITTED_MS_MAX;
+    return load->stored_ms != 0 && load->stored_ms + STORED_MS_MAX < latest_ms
+               ? load->stored_ms + STORED_MS_MAX
+               : latest_ms;
+}
+
+static void wait_end(struct lingering *linger, bool has_run_out, uint64_t now_ms)
+{
+    linger->doubt = has_run_out ? linger->doubt + DOUBT_STEP : linger->doubt - (linger->doubt > 0);
+    if (linger->doubt >= DOUBT_MAX) {
+        linger->doubt = 0;
+        linger->paused_until_ms = now_ms + PAUSE_MS;
+    }
+}
+
 uint64_t linger_until_ms(struct lingering *linger, const struct linger_load *load, uint64_t now_ms)
 {
     if (load->n_pending + load->n_in_flight >= CROWD) {
         linger->crowded_until_ms = now_ms + CROWD_MS;
     }
-    if (load->n_in_flight == 0 || now_ms >= linger->crowded_until_ms ||
-        load->n_pending >= ENOUGH_WRITES || load->pending_bytes >= ENOUGH_BYTES) {
-        return 0;
+    const bool could_gain = load->n_in_flight > 0 && load->n_pending < ENOUGH_WRITES &&
+                            load->pending_bytes < ENOUGH_BYTES &&
+                            now_ms < linger->crowded_until_ms && now_ms >= linger->paused_until_ms;
+    const bool has_waited = linger->waits;
+    linger->waits = could_gain && now_ms < deadline_of(load);
+    if (has_waited && !linger->waits) {
+        wait_end(linger, could_gain, now_ms);
     }
-    uint64_t until_ms = load->submitted_ms + SUBMITTED_MS_MAX;
-    if (load->stored_ms != 0 && load->stored_ms + STORED_MS_MAX < until_ms) {
-        until_ms = load->stored_ms + STORED_MS_MAX;
-    }
-    return now_ms < until_ms ? until_ms : 0;
+    return linger->waits ? deadline_of(load) : 0;
 }

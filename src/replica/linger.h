@@ -1,16 +1,20 @@
 /* Whether pending writes wait for the entry in flight, so that more of them share the next one.
  *
  * A log takes one write at a time. So an entry that follows another at once would wait on each node anyway, and
- * cost messages of its own. Followers that are near answer soon after the leader's disk; others are not waited for. */
+ * cost messages of its own. Followers that are near answer soon after the leader's disk; where they often do not, writes
+ * cease to wait. */
 #ifndef TIERKV_REPLICA_LINGER_H
 #define TIERKV_REPLICA_LINGER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 /* Begins as zeros. */
 struct lingering {
-    uint64_t crowded_until_ms;
+    bool waits;
+    uint64_t crowded_until_ms, paused_until_ms;
+    unsigned doubt;
 };
 
 struct linger_load {

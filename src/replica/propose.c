@@ -203,11 +203,12 @@ static bool lingers(struct replica *replica)
 {
     struct propose *propose = &replica->propose;
     const struct propose_batch *batch = propose->batches;
-    if (batch == NULL) {
-        return false;
+    struct linger_load load = {0};
+    if (batch != NULL) {
+        load.submitted_ms = batch->submitted_ms;
+        load.stored_ms = batch->stored_ms;
+        load.n_pending = batch_choose(replica, &load.pending_bytes);
     }
-    struct linger_load load = {.submitted_ms = batch->submitted_ms, .stored_ms = batch->stored_ms};
-    load.n_pending = batch_choose(replica, &load.pending_bytes);
     for (; batch != NULL; batch = batch->next) {
         load.n_in_flight += batch->n;
     }

@@ -5,7 +5,7 @@
  * get a response anyway, or else to those that formed the majority of the last commit. For the others it is
  * held for GATHER_MS at most, and later entries join it. So a follower that fails or stalls delays commits
  * once, by that time. Once in RACE_MS every follower gets an entry at once, and a quicker one takes the place
- * of a slower one.
+ * of a slower one. While commits go on without a follower, its entries are held twice as long.
  *
  * Followers learn of a commit with their next entries, and apply those that are committed while they store
  * them. If none go out within ANNOUNCE_MS, a message of its own tells them. Their watchers would otherwise
@@ -14,7 +14,7 @@
  * Safety does not depend on any of this: Raft allows every message to be late. Nothing here fails. */
 #include "raft/driver/driver.h"
 
-#define GATHER_MS   8
+#define GATHER_MS   4
 #define ANNOUNCE_MS 2
 #define RACE_MS     100
 
@@ -37,10 +37,11 @@ static struct driver_peer *follower_of(struct driver *driver, raft_id id)
 /* The core takes a peer for lost that is silent for a heartbeat. */
 static uint64_t release_ms(const struct driver *driver, const struct driver_gathered *gathered)
 {
-    uint64_t most = driver->raft.heartbeat_timeout / 8;
-    return gathered->append.n_entries > 0
-               ? gathered->held_ms + (most < GATHER_MS ? most : GATHER_MS)
-               : UINT64_MAX;
+    const uint64_t most = driver->raft.heartbeat_timeout / 8;
+    const uint64_t hold_ms =
+        gathered->append.prev_log_index < driver->raft.commit_index ? 2 * GATHER_MS : GATHER_MS;
+    return gathered->append.n_entries > 0 ? gathered->held_ms + (most < hold_ms ? most : hold_ms)
+                                          : UINT64_MAX;
 }
 
 void driver_gather_sent(struct driver_peer *peer, const struct raft_append_entries *append)
@@ -76,13 +77,14 @@ void driver_prefer(struct driver *driver, raft_id id)
 static bool is_awaited(struct driver *driver, const struct driver_peer *peer)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
+    const bool own_disk_keeps_up = driver->raft.last_stored >= driver->raft.commit_index;
     unsigned n_voters = 0, n_preferred = 0;
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         const struct driver_peer *other = follower_of(driver, server->id);
         if (server->role == RAFT_VOTER) {
             n_voters++;
-            n_preferred += server->id == driver->raft.id ||
+            n_preferred += (server->id == driver->raft.id && own_disk_keeps_up) ||
                            (other != NULL && other->gathered.preferred_for == driver->log.last);
         }
     }

@@ -88,6 +88,18 @@ static void a_follower_that_passes_writes_on_forms_their_majority(void **state)
     assert_int_equal(story.leader->applied, last);
 }
 
+static void a_leader_whose_disk_is_behind_does_not_count_on_it(void **state)
+{
+    struct story story = story_begin(state);
+    story.slow->disk_stalled = false;
+    story.leader->disk_stalled = true;
+    sim_wait_until_applied(story.sim, story.leader, sim_write_many(story.leader, 1, 8, 0));
+    sent[story.quick->id] = sent[story.slow->id] = 0;
+    writes_pass_on(&story, story.slow);
+    assert_int_equal(sent[story.quick->id], 20);
+    assert_int_equal(sent[story.slow->id], 20);
+}
+
 static void a_follower_whose_clients_wait_gets_what_was_held(void **state)
 {
     struct story story = story_begin(state);
@@ -157,6 +169,7 @@ int main(void)
         SIM_TEST(a_follower_outside_the_majority_gets_its_entries_together),
         SIM_TEST(it_takes_the_place_of_a_follower_that_fails),
         SIM_TEST(a_follower_that_passes_writes_on_forms_their_majority),
+        SIM_TEST(a_leader_whose_disk_is_behind_does_not_count_on_it),
         SIM_TEST(a_follower_whose_clients_wait_gets_what_was_held),
         SIM_TEST(a_follower_learns_of_a_commit_before_it_has_answered),
         SIM_TEST(a_read_soon_asks_the_follower_that_it_has_left_out),
