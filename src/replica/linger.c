@@ -11,7 +11,7 @@
 #define SUBMITTED_MS_MAX 6
 #define STORED_MS_MAX    2 /* At least one, by a clock of milliseconds */
 
-/* A wait that runs out adds this much doubt, and any other takes 1 away. */
+/* A wait adds 1 to the doubt, or a step if it runs out. Writes that find the log idle take a step away. */
 #define DOUBT_STEP 4
 #define DOUBT_MAX  24
 #define PAUSE_MS   500
@@ -26,7 +26,7 @@ static uint64_t deadline_of(const struct linger_load *load)
 
 static void wait_end(struct lingering *linger, bool has_run_out, uint64_t now_ms)
 {
-    linger->doubt = has_run_out ? linger->doubt + DOUBT_STEP : linger->doubt - (linger->doubt > 0);
+    linger->doubt += has_run_out ? DOUBT_STEP : 1;
     if (linger->doubt >= DOUBT_MAX) {
         linger->doubt = 0;
         linger->paused_until_ms = now_ms + PAUSE_MS;
@@ -45,6 +45,8 @@ uint64_t linger_until_ms(struct lingering *linger, const struct linger_load *loa
     linger->waits = could_gain && now_ms < deadline_of(load);
     if (has_waited && !linger->waits) {
         wait_end(linger, could_gain, now_ms);
+    } else if (load->n_in_flight == 0) {
+        linger->doubt -= linger->doubt < DOUBT_STEP ? linger->doubt : DOUBT_STEP;
     }
     return linger->waits ? deadline_of(load) : 0;
 }

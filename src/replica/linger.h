@@ -1,8 +1,7 @@
 /* Whether pending writes wait for the entry in flight, so that more of them share the next one.
  *
- * A log takes one write at a time. So an entry that follows another at once would wait on each node anyway, and
- * cost messages of its own. Followers that are near answer soon after the leader's disk; where they often do not, writes
- * cease to wait. */
+ * Each entry wakes all nodes several times. Saving that is worth a short wait while the log is often idle. Writers
+ * that keep it busy would get less done, and so would those with far or slow nodes. Theirs seldom wait. */
 #ifndef TIERKV_REPLICA_LINGER_H
 #define TIERKV_REPLICA_LINGER_H
 

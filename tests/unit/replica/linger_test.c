@@ -43,32 +43,35 @@ static void two_writers_wait_only_if_there_were_more_of_late(void **state)
     assert_int_equal(linger_until_ms(&linger, &two, T + 100), 0);
 }
 
-/* Of 1,000 entries, each `nth` is committed late. Returns behind how many of them writes have waited. */
-static size_t waits_if_late(uint64_t nth)
+/* Of 1,000 writes, each `nth` finds the log idle. Returns how many have waited. */
+static size_t waits(uint64_t nth, bool commits_are_late)
 {
     struct lingering linger = {0};
     size_t n = 0;
     for (uint64_t i = 1; i <= 1000; i++) {
-        struct linger_load load = {.n_pending = 2, .n_in_flight = 1, .submitted_ms = 6 * i};
-        n += linger_until_ms(&linger, &load, 6 * i) != 0;
-        load.n_in_flight = i % nth == 0;
-        assert_int_equal(linger_until_ms(&linger, &load, 6 * i + 6), 0);
+        struct linger_load load = {
+            .n_pending = 2, .n_in_flight = i % nth != 0, .submitted_ms = 6 * i};
+        if (linger_until_ms(&linger, &load, 6 * i) != 0) {
+            n++;
+            load.n_in_flight = commits_are_late;
+            assert_int_equal(linger_until_ms(&linger, &load, 6 * i + 6), 0);
+        }
     }
     return n;
 }
 
-static void writes_seldom_wait_where_waits_often_run_out(void **state)
+static void writes_seldom_wait_for_a_busy_log_or_late_commits(void **state)
 {
-    assert_int_equal(waits_if_late(10), 1000);
-    assert_in_range(waits_if_late(2), 100, 200);
-    assert_in_range(waits_if_late(1), 50, 100);
+    assert_int_equal(waits(4, false), 750);
+    assert_in_range(waits(4, true), 50, 150);
+    assert_in_range(waits(1000, false), 150, 250);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_wait_ends_if_the_disk_is_slow_or_followers_are_far),
-        cmocka_unit_test(writes_seldom_wait_where_waits_often_run_out),
+        cmocka_unit_test(writes_seldom_wait_for_a_busy_log_or_late_commits),
         cmocka_unit_test(first_many_or_large_writes_do_not_wait),
         cmocka_unit_test(two_writers_wait_only_if_there_were_more_of_late),
     };
