@@ -9,7 +9,7 @@
 
 #define RANK_BUSIEST  (QUIET_RANKS - 2)
 #define RANK_OUTDATED (QUIET_RANKS - 1) /* Not among the last versions of its key */
-#define RISING_FACTOR 16
+#define RISING_WRITES 50
 #define SPARED_SHARE  8
 
 /* Of one call. Each version may cost a read of the SSD. */
@@ -133,7 +133,7 @@ static unsigned rank_of_writes(uint64_t writes)
 }
 
 /* Many rising keys would push out the quiet ones, for versions that are soon outdated. So beyond the first ones of
- * a rank, they are taken to go on. */
+ * a rank, they are taken to go on for a while. */
 static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
                         const struct tiers_meta *key, uint64_t bytes)
 {
@@ -143,7 +143,7 @@ static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
         return rank;
     }
     if (tally->spared[rank] + bytes > limit_of(quiet) / SPARED_SHARE) {
-        return rank_of_writes(RISING_FACTOR * writes);
+        return rank_of_writes(writes + RISING_WRITES);
     }
     tally->spared[rank] += bytes;
     return rank;
@@ -173,6 +173,14 @@ static uint64_t bytes_from(const struct quiet_tally *tally, unsigned rank)
     return bytes;
 }
 
+/* What the ranks behind this one would free, with their share of what the files take beyond the items. */
+static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank)
+{
+    const uint64_t busier = bytes_from(&quiet->tally, rank + 1), all = bytes_from(&quiet->tally, 0);
+    return busier + (uint64_t)((double)without(quiet_bytes(quiet), all) * (double)busier /
+                               (double)(all + 1));
+}
+
 int quiet_keep(struct quiet *quiet, const struct archive_change *version,
                const struct quiet_sequel *sequel, uint64_t ended_ms)
 {
@@ -188,8 +196,7 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
                               ? RANK_BUSIEST
                               : rank_of(quiet, &quiet->tally, &key, bytes);
     const uint64_t then = quiet_bytes(quiet) + bytes;
-    if (then > limit_of(quiet) + bytes_from(&quiet->tally, rank + 1) ||
-        then > EXCESS_MAX * limit_of(quiet)) {
+    if (then > limit_of(quiet) + busier_bytes(quiet, rank) || then > EXCESS_MAX * limit_of(quiet)) {
         return 0;
     }
     quiet->tally.bytes[rank] += bytes;

@@ -186,6 +186,25 @@ static void new_keys_that_are_still_written_take_only_a_part(void **state)
     assert_int_equal(versions_of(add(rising(16))), 1);
 }
 
+static void they_still_come_before_much_busier_keys(void **state)
+{
+    flood(settled(200));
+    assert_int_equal(versions_of(flood(rising(30)) + 50), 1);
+}
+
+static void a_burst_gets_all_the_room_of_busier_keys(void **state)
+{
+    size_t n = 0;
+    for (size_t key = flood(settled(200)); key < n_keys; key++) {
+        n += versions_of(key);
+    }
+    for (size_t i = 0; i < n - n / 10; i++) {
+        add(settled(2));
+    }
+    sift();
+    assert_int_equal(versions_of(n_keys - 1), 1);
+}
+
 static void a_few_busier_keys_stay_beside_many_quieter_ones(void **state)
 {
     const size_t few = add(settled(40));
@@ -282,6 +301,8 @@ int main(void)
         TEST(a_version_gives_way_only_to_quieter_keys),
         TEST(keys_that_have_become_busy_give_their_room_up),
         TEST(new_keys_that_are_still_written_take_only_a_part),
+        TEST(they_still_come_before_much_busier_keys),
+        TEST(a_burst_gets_all_the_room_of_busier_keys),
         TEST(a_few_busier_keys_stay_beside_many_quieter_ones),
         TEST(writes_before_the_age_do_not_count),
         TEST(versions_count_as_they_are_stored),
