@@ -215,6 +215,17 @@ class KeysTest(KeysCase):
                                      "revision": after["revision"]})
         self.assertLessEqual({"NUL", "U+200B", "U+202E"}, set(spelled))
 
+    def test_the_draft_follows_edits_across_lines_and_their_undoing(self) -> None:
+        self.put("lines/a", "Q😀\r\none\n\ntwo\r\nthree\n".encode())
+        self.open("keys/lines/a")
+        self.replace("Q", "Z")
+        for edit in (r"replaceRange('x\r\ny\n', {line: 1, ch: 1}, {line: 3, ch: 2})", "undo()", "redo()",
+                     "replaceRange('', {line: 4, ch: 4}, {line: 5, ch: 0})"):
+            self.browser.evaluate(f"{EDITOR}.{edit}")
+        self.see("thre", ".review")
+        self.publish()
+        self.assertEqual(self.value("lines/a"), "Z😀\r\nox\r\ny\no\r\nthre".encode())
+
     def test_broken_json_needs_consent_and_indent_changes_only_white_space(self) -> None:
         self.put("json/a", b'{"a":1.10,"a":[],"b":" ,{"}\r\n')
         self.open("keys/json/a")

@@ -42,6 +42,17 @@ function insertText(view, event) {
   if (!view.isReadOnly()) view.replaceSelection(event.data, 'end', '+input');
 }
 
+/**
+ * Joining all lines of a large value would take a third of a keystroke's time.
+ * @param {any} view @param {string} before @param {any[]} changes @returns {string}
+ */
+function valueAfter(view, before, changes) {
+  const [{from, text, removed, origin}] = changes;
+  if (changes.length > 1 || origin === 'setValue') return view.getValue();
+  const start = view.indexFromPos(from);
+  return before.slice(0, start) + text.join('\n') + before.slice(start + removed.join('\n').length);
+}
+
 export class Editor {
   element = keep(h('div.editor'));
   #view = CodeMirror(this.element, {
@@ -65,8 +76,8 @@ export class Editor {
   constructor(edited) {
     Object.assign(this.#view.getInputField(), {role: 'textbox', ariaMultiLine: 'true'});
     this.element.addEventListener('beforeinput', event => insertText(this.#view, event));
-    this.#view.on('changes', () => {
-      const value = this.#view.getValue();
+    this.#view.on('changes', (/** @type {any} */ view, /** @type {any[]} */ changes) => {
+      const value = valueAfter(view, this.#value, changes);
       if (value === this.#value) return;
       this.#value = value;
       edited(value);
