@@ -5,7 +5,7 @@
  * get a response anyway, or else to those that formed the majority of the last commit. For the others it is
  * held for GATHER_MS at most, and later entries join it. So a follower that fails or stalls delays commits
  * once, by that time. Once in RACE_MS every follower gets an entry at once, and a quicker one takes the place
- * of a slower one. While commits go on without a follower, its entries are held twice as long.
+ * of a slower one.
  *
  * Followers learn of a commit with their next entries, and apply those that are committed while they store
  * them. If none go out within ANNOUNCE_MS, a message of its own tells them. Their watchers would otherwise
@@ -37,11 +37,10 @@ static struct driver_peer *follower_of(struct driver *driver, raft_id id)
 /* The core takes a peer for lost that is silent for a heartbeat. */
 static uint64_t release_ms(const struct driver *driver, const struct driver_gathered *gathered)
 {
-    const uint64_t most = driver->raft.heartbeat_timeout / 8;
-    const uint64_t hold_ms =
-        gathered->append.prev_log_index < driver->raft.commit_index ? 2 * GATHER_MS : GATHER_MS;
-    return gathered->append.n_entries > 0 ? gathered->held_ms + (most < hold_ms ? most : hold_ms)
-                                          : UINT64_MAX;
+    uint64_t most = driver->raft.heartbeat_timeout / 8;
+    return gathered->append.n_entries > 0
+               ? gathered->held_ms + (most < GATHER_MS ? most : GATHER_MS)
+               : UINT64_MAX;
 }
 
 void driver_gather_sent(struct driver_peer *peer, const struct raft_append_entries *append)
