@@ -16,6 +16,11 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
 KEY_CODES = {"Backspace": 8, "Tab": 9, "Enter": 13, "Escape": 27, "End": 35, "Home": 36, "ArrowLeft": 37,
              "ArrowUp": 38, "ArrowRight": 39, "ArrowDown": 40, "Delete": 46, "/": 191}
 MODIFIERS = {"Control": 2, "Shift": 8}
+REPLACED = ("Inspected target navigated", "Execution context was destroyed")
+
+
+class PageReplaced(RuntimeError):
+    """A navigation or a reload has overtaken the call."""
 
 
 class Chromium:
@@ -78,7 +83,8 @@ class Chromium:
         while (answer := self.receive()).get("id") != self.last_id:
             pass
         if "error" in answer:
-            raise RuntimeError(f"{method}: {answer['error']}")
+            kind = PageReplaced if answer["error"]["message"].startswith(REPLACED) else RuntimeError
+            raise kind(f"{method}: {answer['error']}")
         return answer["result"]
 
     def seen(self, method: str) -> list[Any]:
@@ -89,7 +95,12 @@ class Chromium:
             self.receive()
 
     def evaluate(self, expression: str) -> Any:
-        answer = self.call("Runtime.evaluate", expression=expression, returnByValue=True, awaitPromise=True)
+        """If the page is replaced meanwhile, the new page answers."""
+        parameters = {"expression": expression, "returnByValue": True, "awaitPromise": True}
+        try:
+            answer = self.call("Runtime.evaluate", **parameters)
+        except PageReplaced:
+            answer = self.call("Runtime.evaluate", **parameters)
         if "exceptionDetails" in answer:
             raise RuntimeError(f"{expression[:200]}: {answer['exceptionDetails']}")
         return answer["result"].get("value")
