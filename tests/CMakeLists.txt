@@ -223,6 +223,9 @@ foreach(source ${integration_sources})
   if(name MATCHES "(rights|valid_requests)_test$") # They compare their requests with the tables of the APIs
     target_link_libraries(integration_${name} PRIVATE ${libs_api})
   endif()
+  if(name STREQUAL "removed_test") # It runs a node's joiner, to hold it at one step
+    target_link_libraries(integration_${name} PRIVATE ${libs_node})
+  endif()
   if(name STREQUAL "valid_requests_test")
     file(GLOB generators CONFIGURE_DEPENDS integration/valid_requests/*.c)
     target_sources(integration_${name} PRIVATE ${generators})

@@ -243,7 +243,7 @@ int tierkv_members(struct tierkv_client *client, char **ret_json)
 }
 
 /* NULL if a text is missing or not UTF-8. */
-static char *node_body(const struct tierkv_node *node, const char *etcd_address)
+static char *node_body(const struct tierkv_node *node, struct client_join join)
 {
     json_t *root = json_pack("{s:s,s:s,s:s}", "id", node->name, "httpAddr", node->http_address,
                              "raftAddr", node->raft_address);
@@ -257,8 +257,11 @@ static char *node_body(const struct tierkv_node *node, const char *etcd_address)
     if (root != NULL && node->version != NULL) {
         failed |= json_object_set_new(root, "version", json_string(node->version));
     }
-    if (root != NULL && etcd_address != NULL) {
-        failed |= json_object_set_new(root, "etcdAddr", json_string(etcd_address));
+    if (root != NULL && join.etcd_address != NULL) {
+        failed |= json_object_set_new(root, "etcdAddr", json_string(join.etcd_address));
+    }
+    if (root != NULL && join.if_member) {
+        failed |= json_object_set_new(root, "ifMember", json_true());
     }
     char *body = root != NULL && !failed ? json_dumps(root, JSON_COMPACT) : NULL;
     json_decref(root);
@@ -298,9 +301,9 @@ const char *tierkv_client_change(const struct tierkv_client *client)
 }
 
 static int node_request(struct tierkv_client *client, const char *target,
-                        const struct tierkv_node *node, const char *etcd_address)
+                        const struct tierkv_node *node, struct client_join join)
 {
-    char *body = node_body(node, etcd_address);
+    char *body = node_body(node, join);
     if (body == NULL) {
         return call_fail(client, TIERKV_INVALID, "an address or the name is missing or not UTF-8");
     }
@@ -310,26 +313,26 @@ static int node_request(struct tierkv_client *client, const char *target,
 }
 
 int client_join(struct tierkv_client *client, const struct tierkv_node *node,
-                const char *etcd_address, bool observer)
+                struct client_join join)
 {
     change_begin(client);
-    return node_request(client, observer ? "/observers" : "/join", node, etcd_address);
+    return node_request(client, join.observer ? "/observers" : "/join", node, join);
 }
 
 int client_leave(struct tierkv_client *client, const struct tierkv_node *node)
 {
     change_begin(client);
-    return node_request(client, "/leave", node, NULL);
+    return node_request(client, "/leave", node, (struct client_join){0});
 }
 
 int tierkv_join(struct tierkv_client *client, const struct tierkv_node *node)
 {
-    return client_join(client, node, NULL, false);
+    return client_join(client, node, (struct client_join){0});
 }
 
 int tierkv_observe(struct tierkv_client *client, const struct tierkv_node *node)
 {
-    return client_join(client, node, NULL, true);
+    return client_join(client, node, (struct client_join){.observer = true});
 }
 
 /* Names need no escaping: the server takes letters, digits, dots, dashes and underscores only. */
@@ -365,7 +368,7 @@ int tierkv_member_replace(struct tierkv_client *client, const char *name,
 {
     char target[128];
     int status = member_target(client, name, "/replace", force, target);
-    return status != 0 ? status : node_request(client, target, node, NULL);
+    return status != 0 ? status : node_request(client, target, node, (struct client_join){0});
 }
 
 int tierkv_member_promote(struct tierkv_client *client, const char *name)

@@ -23,10 +23,16 @@ int client_open_trusting(const struct tierkv_client_options *options,
                          const struct tierkv_security *security, const struct client_trust *trust,
                          struct tierkv_client **ret_client);
 
-/* As tierkv_join or tierkv_observe. It says more than the public struct tierkv_node, which cannot grow.
- * `etcd_address`: where the node serves gRPC, or NULL. */
+/* What a join says beyond the public struct tierkv_node, which cannot grow. */
+struct client_join {
+    const char *etcd_address; /* Where the node serves gRPC, or NULL */
+    bool observer;
+    bool if_member; /* TIERKV_NOT_FOUND instead of a new member. Leaders before 0.3 ignore it */
+};
+
+/* As tierkv_join or tierkv_observe. */
 int client_join(struct tierkv_client *client, const struct tierkv_node *node,
-                const char *etcd_address, bool observer);
+                struct client_join join);
 /* POST /leave. A node without an incarnation says that it has lost its data. */
 int client_leave(struct tierkv_client *client, const struct tierkv_node *node);
 

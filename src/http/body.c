@@ -143,6 +143,17 @@ static bool incarnation_member(const struct body_object *object, uint64_t *ret_i
     return true;
 }
 
+/* An absent member is false. */
+static bool flag_member(const struct body_object *object, const char *name, bool *ret_flag,
+                        struct body_error *ret_error)
+{
+    const struct body_member *member = body_object_find(object, name);
+
+    *ret_flag = member != NULL && member->value_len == strlen("true");
+    return member == NULL || member->kind == BODY_BOOLEAN ||
+           body_refuse(ret_error, 400, "invalid_body", "\"%s\" must be true or false", name);
+}
+
 bool body_join_parse(const char *bytes, size_t n, struct replica_join *ret_join,
                      struct body_error *ret_error)
 {
@@ -162,6 +173,7 @@ bool body_join_parse(const char *bytes, size_t n, struct replica_join *ret_join,
           address_member(&object, "etcdAddr", join.etcd_address, sizeof(join.etcd_address),
                          ret_error)) &&
          incarnation_member(&object, &join.incarnation, ret_error) &&
+         flag_member(&object, "ifMember", &join.if_member, ret_error) &&
          (body_object_find(&object, "version") == NULL ||
           text_member(&object, "version", join.version, sizeof(join.version), ret_error));
     body_object_free(&object);

@@ -139,12 +139,15 @@ static void refusal_tell(const struct joiner *joiner, bool is_refused)
     }
 }
 
-static enum outcome joining_request(struct joiner *joiner)
+/* `if_member`: the leader has just listed this node. The request must not undo a removal that overtakes it. */
+static enum outcome joining_request(struct joiner *joiner, bool if_member)
 {
     const struct joiner_options *options = &joiner->options;
+    const struct client_join join = {.etcd_address = options->etcd_address,
+                                     .observer = options->observer,
+                                     .if_member = if_member};
     /* Release 0.1 has no such path, and so does not make an observer a voter. */
-    const int error =
-        client_join(joiner->client, &options->node, options->etcd_address, options->observer);
+    const int error = client_join(joiner->client, &options->node, join);
     if (error == 0) {
         return OUTCOME_JOINED;
     }
@@ -157,7 +160,7 @@ static enum outcome joining_request(struct joiner *joiner)
         return OUTCOME_AGAIN;
     }
     snprintf(joiner->reason, sizeof(joiner->reason), "%s",
-             error == TIERKV_NOT_FOUND && options->observer
+             error == TIERKV_NOT_FOUND && options->observer && !if_member
                  ? "the cluster takes no observers before all its nodes have version 0.2.0"
                  : tierkv_client_error_text(joiner->client));
     const bool conflicts = tierkv_client_status(joiner->client) == 409;
@@ -295,7 +298,8 @@ static enum outcome member_try(struct joiner *joiner)
     if (options->is_member(options->context) && !options->returns) {
         return OUTCOME_JOINED;
     }
-    return client_point(joiner, membership.leader) ? joining_request(joiner) : OUTCOME_AGAIN;
+    return client_point(joiner, membership.leader) ? joining_request(joiner, joiner->is_listed)
+                                                   : OUTCOME_AGAIN;
 }
 
 static enum outcome newcomer_try(struct joiner *joiner)
@@ -306,7 +310,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
         return OUTCOME_AGAIN;
     }
     if (options->initial_cluster == NULL) {
-        enum outcome outcome = joining_request(joiner);
+        enum outcome outcome = joining_request(joiner, false);
         if (outcome == OUTCOME_AGAIN && !joiner->barred && !is_stopping(joiner) &&
             cluster_discover(joiner, false) == DISCOVERY_SILENT && joiner->unanswered) {
             const size_t used = strlen(joiner->reason);
@@ -318,7 +322,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
     }
     switch (cluster_discover(joiner, true)) {
     case DISCOVERY_JOIN:
-        return joining_request(joiner);
+        return joining_request(joiner, false);
     case DISCOVERY_FOUND:
         snprintf(joiner->reason, sizeof(joiner->reason),
                  "this node forms the cluster when no member of an earlier one has called it for "
@@ -385,7 +389,7 @@ static enum outcome place_check(struct joiner *joiner, bool is_outdated)
         options->copy_found(options->context, membership.address);
     } else if ((is_outdated || strcmp(membership.address, options->node.http_address) != 0) &&
                client_point(joiner, membership.leader)) {
-        joining_request(joiner);
+        joining_request(joiner, true);
     }
     return OUTCOME_AGAIN;
 }

@@ -132,6 +132,7 @@ struct replica_join {
     char version[33];       /* Of the node's program; empty: unknown */
     uint64_t incarnation;   /* Of the data directory; 0: unknown */
     bool observer;          /* A new member gets no vote. Others keep the role that they have */
+    bool if_member;         /* JOIN: REPLICA_NO_MEMBER instead of a new member */
 };
 
 #define REPLICA_DETAIL_BYTES 256

@@ -4,7 +4,9 @@
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 #include "lib/wait.h"
+#include "node/joiner.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,12 +99,76 @@ static void a_node_that_is_removed_while_it_runs_says_so_until_it_is_added_again
     cluster_stop(cluster);
 }
 
+static struct neighbour moved;
+static atomic_uint n_asked;
+static atomic_bool goes_on, is_out;
+
+static uint64_t moved_cluster_id(void *context)
+{
+    return moved.cluster_id;
+}
+
+/* The second question comes after the look at the leader's list, and before the request. */
+static bool moved_is_member(void *context)
+{
+    if (++n_asked == 2) {
+        WAIT_UNTIL(goes_on);
+    }
+    return false;
+}
+
+static void moved_is_out(void *context)
+{
+    is_out = true;
+}
+
+static void a_removal_that_overtakes_the_report_of_a_new_address_stands(void **state)
+{
+    struct cluster *cluster = cluster_start(3, flags);
+    struct joiner *joiner;
+    char body[256];
+
+    assert_int_equal(neighbour_ask(NULL, cluster_address(cluster, 2), WAIT_MS_MAX, &moved),
+                     NODE_CLIENT_ANSWERED);
+    const struct joiner_options options = {.endpoints = cluster_endpoints(cluster),
+                                           .node = {.name = moved.name,
+                                                    .http_address = cluster_address(cluster, 2),
+                                                    .raft_address = moved.raft_address,
+                                                    .incarnation = moved.incarnation},
+                                           .only_if_known = true,
+                                           .cluster_id = moved_cluster_id,
+                                           .is_member = moved_is_member,
+                                           .removal_found = moved_is_out};
+    assert_int_equal(joiner_start(&options, &joiner), 0);
+    WAIT_UNTIL(n_asked == 2);
+    change(cluster, 0, "DELETE", "/members/n2", NULL);
+    goes_on = true;
+    cluster_node_kill(cluster, 2);
+    const size_t leader = cluster_wait_leader(cluster);
+    WAIT_UNTIL(is_out || has_member(cluster, leader, "n2"));
+    joiner_stop(joiner);
+    assert_false(has_member(cluster, leader, "n2"));
+
+    snprintf(body, sizeof(body),
+             "{\"id\":\"n2\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\",\"ifMember\":true}",
+             cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
+    const struct http_request forwarded = {.method = "POST",
+                                           .address = cluster_address(cluster, 1 - leader),
+                                           .path = "/observers",
+                                           .body = body,
+                                           .headers = {"tierkv-forward: true"}};
+    WAIT_UNTIL(http_status(forwarded) == 404);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_removed_node_stays_out_until_it_begins_anew, cluster_teardown),
         cmocka_unit_test_teardown(
             a_node_that_is_removed_while_it_runs_says_so_until_it_is_added_again, cluster_teardown),
+        cmocka_unit_test_teardown(a_removal_that_overtakes_the_report_of_a_new_address_stands,
+                                  cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@
 #define QUESTION_BYTES 24
 #define CHANGE_BYTES   40
 
-enum { FLAG_OBSERVER = 1, FLAG_FORCE = 2, FLAG_OWN = 4, FLAG_BEGUN = 8 };
+enum { FLAG_OBSERVER = 1, FLAG_FORCE = 2, FLAG_OWN = 4, FLAG_BEGUN = 8, FLAG_IF_MEMBER = 16 };
 
 /* By their numbers in a frame. */
 static const enum replica_operation_type types[] = {
@@ -35,7 +35,8 @@ static void change_write(unsigned char *frame, const struct replica_change *chan
 {
     const unsigned flags = (change->join.observer ? FLAG_OBSERVER : 0) |
                            (change->force ? FLAG_FORCE : 0) | (change->is_own ? FLAG_OWN : 0) |
-                           (change->is_begun ? FLAG_BEGUN : 0);
+                           (change->is_begun ? FLAG_BEGUN : 0) |
+                           (change->join.if_member ? FLAG_IF_MEMBER : 0);
     little_endian_put(frame + 16, flags, 8);
     little_endian_put(frame + 24, change->join.incarnation, 8);
     little_endian_put(frame + 32, change->leader_id, 8);
@@ -83,6 +84,7 @@ static bool change_read(const unsigned char *frame, size_t bytes, struct replica
     }
     const uint64_t flags = little_endian_get(frame + 16, 8);
     change->join.observer = (flags & FLAG_OBSERVER) != 0;
+    change->join.if_member = (flags & FLAG_IF_MEMBER) != 0;
     change->force = (flags & FLAG_FORCE) != 0;
     change->is_own = (flags & FLAG_OWN) != 0;
     change->is_begun = (flags & FLAG_BEGUN) != 0;

@@ -267,6 +267,12 @@ int join_step(struct replica *replica, struct change *change)
     const struct replica_join *join = &change->operation->change->join;
     uint64_t raft_id = identity_raft_id(join->name);
     const struct command_member *present = state_member_find(replica->state, raft_id);
+    const struct raft_server *server = driver_server_find(&replica->driver, raft_id);
+    if (change->operation->type == REPLICA_JOIN && join->if_member && present == NULL &&
+        server == NULL) {
+        change_explain(change, "there is no member %s", join->name);
+        return REPLICA_NO_MEMBER;
+    }
     if (conflicts_with_table(replica, change, raft_id, present)) {
         return REPLICA_CONFLICT;
     }
@@ -275,7 +281,6 @@ int join_step(struct replica *replica, struct change *change)
         int result = observer_return(replica, change, present);
         return result != 0 ? result : row_step(replica, change, raft_id, present);
     }
-    const struct raft_server *server = driver_server_find(&replica->driver, raft_id);
     if (change->observes && (server == NULL || server->role == RAFT_SPARE) &&
         !observers_known(replica, change)) {
         return REPLICA_CONFLICT;

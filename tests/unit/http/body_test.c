@@ -166,6 +166,7 @@ static void joins_that_others_could_not_use_are_refused(void **state)
     static const char *const texts[] = {
         "{\"id\":\"n1\",\"httpAddr\":\"h:1\"}",
         "{\"httpAddr\":\"h:1\",\"raftAddr\":\"h:2\"}",
+        "{\"id\":\"a\",\"httpAddr\":\"h:1\",\"raftAddr\":\"h:2\",\"ifMember\":\"true\"}",
         "{\"id\":1,\"httpAddr\":\"h:1\",\"raftAddr\":\"h:2\"}",
         "{\"id\":\"\",\"httpAddr\":\"h:1\",\"raftAddr\":\"h:2\"}",
         "{\"id\":\"a\\u0000\",\"httpAddr\":\"h:1\",\"raftAddr\":\"h:2\"}",
