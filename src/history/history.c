@@ -22,6 +22,8 @@
 #define RETRY_MS     10000
 #define TRIM_MS      60000
 #define TRIM_BUSY_MS 1000
+/* A burst does not wait for that time, once the files have grown by this much. */
+#define TRIM_BYTES (8u << 20)
 /* Entries of one turn. */
 #define PIECE_BYTES   (1u << 20)
 #define PIECE_ENTRIES 512
@@ -64,6 +66,7 @@ struct history {
     struct log_reader *reader;
     struct tiers_reader *values; /* Of the engine; NULL: nothing was read lately */
     uint64_t progress_trimmed;   /* `progress` at the last trim */
+    uint64_t bytes_trimmed;      /* What that has left */
     struct news news;            /* The one being read */
     bool lost;                   /* Outcomes are missing: the history must begin anew */
     uint64_t unsynced,
@@ -181,6 +184,7 @@ static int trim(struct history *history)
     history->progress_trimmed = history_progress(history);
     history->trim_at_ms = clock_now_ms() + TRIM_MS;
     const int error = past_trim(&history->past, wall_clock_ms(), history->agreed, &wanted);
+    history->bytes_trimmed = past_bytes(&history->past);
     horizon_raise(history, wanted != 0 ? wanted : archive_begin(&history->past.archive));
     if (wanted != 0 && history->raised == 0) {
         history->raised = wanted;
@@ -307,7 +311,8 @@ static void piece_read(struct history *history)
     if (error == 0) {
         error = entries_add(history, entries, n);
     }
-    uint64_t soon = clock_now_ms() + TRIM_BUSY_MS;
+    const bool has_grown = past_bytes(&history->past) > history->bytes_trimmed + TRIM_BYTES;
+    uint64_t soon = clock_now_ms() + (has_grown ? 0 : TRIM_BUSY_MS);
     history->trim_at_ms = history->trim_at_ms < soon ? history->trim_at_ms : soon;
     settle(history, error);
 }

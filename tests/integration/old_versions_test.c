@@ -258,6 +258,22 @@ static void keys_that_become_busy_leave_the_room_to_quiet_ones(void **state)
     cluster_stop(cluster);
 }
 
+/* Each read lets the history catch up. */
+static void a_burst_takes_little_more_than_the_limit(void **state)
+{
+    static char value[1 << 20];
+    struct cluster *cluster = cluster_start(1, (const char *[]){"--history-bytes=8MiB", NULL});
+    random_text(1, value, sizeof(value));
+    for (size_t i = 0; i < 100; i++) {
+        put(cluster, "burst/", i, value);
+        free(ask(cluster, "GET", "/history?prefix=burst/&limit=1", NULL));
+        assert_in_range(
+            number_after(ask(cluster, "GET", "/metrics", NULL), "\ntierkv_history_bytes "), 0,
+            20 << 20);
+    }
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -273,6 +289,7 @@ int main(void)
         cmocka_unit_test_teardown(keys_that_become_busy_leave_the_room_to_quiet_ones,
                                   cluster_teardown),
         cmocka_unit_test_teardown(short_lived_keys_are_not_quiet, cluster_teardown),
+        cmocka_unit_test_teardown(a_burst_takes_little_more_than_the_limit, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
