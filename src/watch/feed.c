@@ -29,7 +29,6 @@ struct port {
     size_t
         n_quiet; /* Records that have come since the loop was woken or had none. Only the Raft loop uses it */
     struct interest interest;
-    bool has_taken;          /* The last look into the inbox found entries. Only the loop uses it */
     struct inbox_item *next; /* Taken from the inbox. Only the loop uses it */
 };
 
@@ -355,12 +354,12 @@ struct changes *feed_take(struct feed *feed, size_t port_number, uint64_t *ret_l
     /* First: what was put before it was lost is then in the inbox. */
     uint64_t lost = atomic_load(&port->lost);
     if (port->next == NULL) {
-        /* The descriptor was just reset. If it is readable again, the loop comes back. */
-        port->next =
-            port->has_taken && inbox_is_empty(port->inbox) ? NULL : inbox_take(port->inbox);
-        port->has_taken = port->next != NULL;
+        port->next = inbox_take(port->inbox);
     }
     if (port->next == NULL) {
+        if (atomic_load(&port->lost) != lost) {
+            inbox_wake(port->inbox); /* The look may have taken the wake-up for that loss */
+        }
         *ret_lost = lost;
         return NULL;
     }
