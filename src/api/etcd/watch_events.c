@@ -21,8 +21,7 @@ static struct kv_row kv_of(const struct watch_event *event)
 
 static bool is_wanted(const struct watch_filter *filter, const struct watch_event *event)
 {
-    return event->revision >= filter->start &&
-           !(event->deleted ? filter->no_deletes : filter->no_puts);
+    return !(event->deleted ? filter->no_deletes : filter->no_puts);
 }
 
 static void events_write(const struct watch_filter *filter, const struct watch_page *page,
@@ -66,10 +65,9 @@ static size_t events_write_cut(const struct watch_filter *filter, const struct w
 struct page_text *watch_events_text(const struct watch_filter *filter, struct watch_page *page,
                                     const struct watch_event *previous)
 {
-    bool has_all = page->events[0].revision >= filter->start;
     const char *key =
         &filter->form->keys[4 * filter->prev_kv + 2 * filter->no_puts + filter->no_deletes];
-    struct page_text *found = has_all ? page_text_find(page, key) : NULL;
+    struct page_text *found = page_text_find(page, key);
     struct text text = {0};
     size_t next = 0;
 
@@ -87,7 +85,7 @@ struct page_text *watch_events_text(const struct watch_filter *filter, struct wa
     } else {
         events_write(filter, page, previous, &next, SIZE_MAX, &text);
     }
-    struct page_text *made = page_text_new(filter->budget, has_all ? page : NULL, key, &text);
+    struct page_text *made = page_text_new(filter->budget, page, key, &text);
     if (made == NULL) {
         free(cuts);
         return NULL;

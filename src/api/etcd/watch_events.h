@@ -22,7 +22,6 @@ struct watch_events_form {
 struct watch_filter {
     const struct watch_events_form *form;
     struct budget *budget; /* For the texts */
-    uint64_t start; /* Earlier events are left out: the revision may be yet to come. 0: none */
     bool prev_kv, no_puts, no_deletes;
 };
 

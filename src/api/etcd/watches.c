@@ -30,6 +30,7 @@ struct watch {
     bool listed; /* By its id. Else it is over, but has yet to say so */
     int64_t id;
     struct watch_filter filter;
+    uint64_t start; /* It may be yet to come. 0: from now on */
     uint64_t sent_ms;
     uint64_t revision;         /* For the header of `created` and `canceled` */
     uint64_t compact_revision; /* Why it is canceled; or 0 */
@@ -161,10 +162,19 @@ static bool watches_identity_has_ended(const struct watches *watches)
 
 /* ---- Progress ---- */
 
+/* Up to which it has seen everything. The client never hears of one that this node lacks. */
+static uint64_t watch_revision(const struct watch *watch)
+{
+    const uint64_t seen = subscriber_revision(&watch->subscriber);
+    const uint64_t applied = subscriber_applied(watch->watches->loop);
+
+    return seen < applied ? seen : applied;
+}
+
 /* Whether a client that heard of this revision would resume the watch before its start. */
 static bool watch_starts_later(const struct watch *watch, uint64_t revision)
 {
-    return watch->filter.start > revision + 1;
+    return watch->start > revision + 1;
 }
 
 static bool any_starts_later(const struct watches *watches, uint64_t revision)
@@ -190,7 +200,7 @@ static bool has_caught_up(struct watches *watches, uint64_t *revision)
     }
     for (size_t i = 0; i < watches->n_buckets; i++) {
         for (const struct watch *watch = watches->buckets[i]; watch != NULL; watch = watch->next) {
-            uint64_t seen = subscriber_revision(&watch->subscriber);
+            uint64_t seen = watch_revision(watch);
             least = seen < least ? seen : least;
             if (!subscriber_has_seen(&watch->subscriber, *revision)) {
                 watches->lagging = watch;
@@ -266,7 +276,7 @@ static void watch_leave(struct watch *watch)
     watches->lagging = watches->lagging == watch ? NULL : watches->lagging;
     if (watch->subscribed) {
         watch->subscribed = false;
-        watch->revision = subscriber_revision(&watch->subscriber);
+        watch->revision = watch_revision(watch);
         subscriber_remove(&watch->subscriber);
     }
 }
@@ -308,7 +318,7 @@ static bool created_tell(struct watch *watch)
     watch->tells_created = false;
     if (watch->refused != NULL) {
         watch_free(watch);
-    } else if (watch->filter.start != 0 && watch->filter.start < etcd_call_floor()) {
+    } else if (watch->start != 0 && watch->start < etcd_call_floor()) {
         watch_cancel(watch, etcd_call_floor());
         watch->revision = 0;
     } else {
@@ -334,7 +344,7 @@ static bool canceled_tell(struct watch *watch)
 static bool progress_tell(struct watch *watch)
 {
     struct watches *watches = watch->watches;
-    const struct etcd_watch_answer answer = {.revision = subscriber_revision(&watch->subscriber),
+    const struct etcd_watch_answer answer = {.revision = watch_revision(watch),
                                              .watch_id = watch->id};
 
     watch->tells_progress = false;
@@ -510,13 +520,12 @@ static struct watch *watch_new(struct watches *watches, const struct etcd_watch_
     if (watch != NULL) {
         watch->watches = watches;
         watch->id = create->watch_id;
-        watch->filter = (struct watch_filter){
-            .form = watches->form->events,
-            .budget = watches->loop->server->budget,
-            .start = create->start_revision > 0 ? (uint64_t)create->start_revision : 0,
-            .prev_kv = create->prev_kv,
-            .no_puts = create->no_puts,
-            .no_deletes = create->no_deletes};
+        watch->start = create->start_revision > 0 ? (uint64_t)create->start_revision : 0;
+        watch->filter = (struct watch_filter){.form = watches->form->events,
+                                              .budget = watches->loop->server->budget,
+                                              .prev_kv = create->prev_kv,
+                                              .no_puts = create->no_puts,
+                                              .no_deletes = create->no_deletes};
         watch->subscriber.wants_previous = create->prev_kv;
         watch->subscriber.text = create->fragment || watches->form->copies ? SUBSCRIBER_OWN_TEXT
                                                                            : SUBSCRIBER_SHARED_TEXT;
@@ -551,11 +560,8 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
 {
     static const struct subscriber_type type = {delivered, failed};
     const struct range_keys keys = keys_of(span);
-    uint64_t after = UINT64_MAX, present = subscriber_applied(watches->loop);
+    const uint64_t after = watch->start != 0 ? watch->start - 1 : UINT64_MAX;
 
-    if (watch->filter.start != 0) { /* It may be yet to come */
-        after = watch->filter.start - 1 < present ? watch->filter.start - 1 : present;
-    }
     if (!subscriber_add(&watch->subscriber, watches->loop, &type, &keys, after)) {
         return false;
     }
@@ -565,7 +571,7 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     watch->id = watch->id == 0 ? watches->next_id++ : watch->id;
     watch->subscribed = true;
     subscriber_list(&watch->subscriber, watches->client, AUDIENCE_ETCD, false);
-    watch->revision = subscriber_revision(&watch->subscriber);
+    watch->revision = watch_revision(watch);
     watch->sent_ms = clock_now_ms();
     waiting_count(watches->loop, 1);
     watch_list(watches, watch);
@@ -649,7 +655,7 @@ void watches_look(struct watches *watches, uint64_t now)
                 return;
             }
             if (refusal == 0 && watch->progress_notify && now >= watch->sent_ms + quiet_ms_max &&
-                !watch_starts_later(watch, subscriber_revision(&watch->subscriber))) {
+                !watch_starts_later(watch, watch_revision(watch))) {
                 watch->tells_progress = true;
                 turn_ask(watch);
             }
