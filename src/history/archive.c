@@ -73,9 +73,9 @@ static int volume_add(struct archive *archive, const struct volume *volume)
     return 0;
 }
 
-/* Removes the n oldest. A crash may leave some of them: the next start removes what is before a gap,
+/* A crash may leave some of them: the next start removes what is before a gap,
  * so the newest of them goes first. */
-static int volumes_remove(struct archive *archive, size_t n)
+int archive_remove_oldest(struct archive *archive, size_t n)
 {
     assert(n <= archive->n_volumes);
     int error = 0;
@@ -200,7 +200,7 @@ void archive_close(struct archive *archive)
 int archive_restart(struct archive *archive, const struct history_place *place)
 {
     uint64_t former = archive->writer.volume.number;
-    int error = volumes_remove(archive, archive->n_volumes);
+    int error = archive_remove_oldest(archive, archive->n_volumes);
     error = error == 0 ? writer_restart(&archive->writer, former + 1, place) : error;
     file_remove(archive, former);
     archive->reader.volume = 0;
@@ -301,9 +301,4 @@ size_t archive_surplus(const struct archive *archive, uint64_t oldest_ms, uint64
         }
     }
     return n;
-}
-
-int archive_remove_oldest(struct archive *archive)
-{
-    return volumes_remove(archive, 1);
 }

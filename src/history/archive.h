@@ -45,8 +45,8 @@ int archive_add_puts(struct archive *archive, const struct log_entry *entry);
 int archive_sync(struct archive *archive);
 /* Finishes the volume that is being written, and begins another one. */
 int archive_finish(struct archive *archive);
-/* Removes the oldest finished volume. */
-int archive_remove_oldest(struct archive *archive);
+/* Removes the n oldest finished volumes. */
+int archive_remove_oldest(struct archive *archive, size_t n);
 
 /* Whether the volume that is being written should be finished: a quiet cluster does not fill it for long. */
 bool archive_is_aged(const struct archive *archive, uint64_t now_ms);

@@ -53,13 +53,20 @@ int past_sync(struct past *past)
 
 /* ---- Removing ---- */
 
-/* The shelves are durable before the volume goes. Damage costs versions, and must not keep the volume. */
-static int oldest_retire(struct past *past, uint64_t oldest_ms)
+/* The shelves are durable before the volumes go. Damage costs versions, and must not keep a volume. */
+static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t oldest_ms)
 {
-    int error = past_retire(past, oldest_ms);
-    error = error == 0 || error == -EBADMSG ? shelf_sync(&past->replaced, true) : error;
+    const uint64_t begin = past->archive.volumes[n - 1].last_revision;
+    int error = 0;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        if ((error = quiet_sift(&past->quiet, now_ms, true)) == 0) {
+            error = past_retire(past, i, begin, oldest_ms);
+            error = error == -EBADMSG ? 0 : error;
+        }
+    }
+    error = error == 0 ? shelf_sync(&past->replaced, true) : error;
     error = error == 0 ? past_sync(past) : error;
-    error = error == 0 ? archive_remove_oldest(&past->archive) : error;
+    error = error == 0 ? archive_remove_oldest(&past->archive, n) : error;
     return error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
 }
 
@@ -73,7 +80,7 @@ static int space_make(struct past *past)
     if (archive->n_volumes == 0) {
         return shelves_bytes(past) > 0 ? shelf_expire(&past->replaced, UINT64_MAX) : -ENOSPC;
     }
-    const int error = archive_remove_oldest(archive);
+    const int error = archive_remove_oldest(archive, 1);
     return error == 0 ? shelf_expire(&past->replaced, archive_begin(archive)) : error;
 }
 
@@ -86,6 +93,20 @@ static size_t surplus(const struct past *past, uint64_t oldest_ms)
         n++;
     }
     return n;
+}
+
+/* How many of them go together, so that a version that one of them replaces is not copied. The shelf of such copies
+ * shrinks as volumes go, so it counts only up to its usual size. */
+static size_t batch(const struct past *past, uint64_t oldest_ms, uint64_t horizon)
+{
+    const struct archive *archive = &past->archive;
+    const uint64_t replaced = shelf_bytes(&past->replaced), usual = archive->options.bytes_max / 2;
+    size_t n = archive_surplus(archive, oldest_ms,
+                               quiet_bytes(&past->quiet) + (replaced < usual ? replaced : usual));
+    while (n > 1 && archive->volumes[n - 1].last_revision > horizon) {
+        n--;
+    }
+    return n > 1 ? n : 1;
 }
 
 /* Whether the volume that is being written is to go, too. Replaced versions go only with their changes. The newest
@@ -117,8 +138,7 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
             *ret_wanted = archive->volumes[n - 1].last_revision;
             break;
         }
-        error = quiet_sift(&past->quiet, now_ms, true);
-        error = error == 0 ? oldest_retire(past, oldest_ms) : error;
+        error = oldest_retire(past, batch(past, oldest_ms, horizon), now_ms, oldest_ms);
         error = error == 0 ? quiet_sift(&past->quiet, now_ms, false) : error;
     }
     return error;

@@ -42,7 +42,8 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
 int past_versions(struct past *past, const void *key, size_t key_len, uint64_t before, bool gaps,
                   archive_visit visit, void *context);
 
-/* retire.c: keeps what is still needed of the archive's oldest volume. -EBADMSG: a volume is damaged. */
-int past_retire(struct past *past, uint64_t oldest_ms);
+/* retire.c: keeps what is still needed of that volume once the archive begins at that revision.
+ * -EBADMSG: a volume is damaged. */
+int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldest_ms);
 
 #endif

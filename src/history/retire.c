@@ -1,4 +1,4 @@
-/* Before the archive's oldest volume goes: finds the successors of its versions, and moves those to the shelves that
+/* Before a volume of the archive goes: finds the successors of its versions, and moves those to the shelves that
  * are still needed. See past.h.
  *
  * Successors are found in the directories alone, which all are in the order of their keys. Only the versions that stay
@@ -18,6 +18,9 @@ struct fate {
 
 struct retiring {
     struct archive *archive;
+    size_t volume;
+    uint64_t begin; /* Of the archive, afterwards */
+    uint64_t oldest_ms;
     struct rows rows; /* In the order of the tree: the newest row of a key comes first */
     struct fate *fates;
 };
@@ -35,7 +38,7 @@ static int tree_open(struct archive *archive, size_t i, const struct tree_row *f
 static int rows_load(struct retiring *retiring)
 {
     struct tree_cursor cursor;
-    int error = tree_open(retiring->archive, 0,
+    int error = tree_open(retiring->archive, retiring->volume,
                           &(struct tree_row){.key = (const unsigned char *)""}, &cursor);
     while (error == 0 && (error = rows_add(&retiring->rows, &cursor.row)) == 0) {
         error = tree_next(&cursor);
@@ -148,16 +151,16 @@ static uint64_t time_of(const struct archive *archive, uint64_t revision)
 }
 
 /* The engine has a version without a successor. A delete only ends the list of a quiet key. */
-static int version_keep(struct past *past, const struct tree_row *row, const struct fate *fate,
-                        uint64_t oldest_ms)
+static int version_keep(struct past *past, const struct retiring *retiring,
+                        const struct tree_row *row, const struct fate *fate)
 {
     struct archive *archive = &past->archive;
-    const struct volume *volume = &archive->volumes[0];
+    const struct volume *volume = &archive->volumes[retiring->volume];
     const bool deleted = is_delete(row);
-    const bool is_replaced = !deleted && fate->until > volume->last_revision;
+    const bool is_replaced = !deleted && fate->until > retiring->begin;
     const bool is_recent = (deleted || fate->until != 0) && fate->sequel.n < QUIET_VERSIONS;
     const uint64_t ended_ms = is_recent ? time_of(archive, fate->until) : 0;
-    if (!is_replaced && ended_ms <= oldest_ms) {
+    if (!is_replaced && ended_ms <= retiring->oldest_ms) {
         return 0;
     }
     struct archive_change version = {
@@ -167,16 +170,18 @@ static int version_keep(struct past *past, const struct tree_row *row, const str
         .until = fate->until != 0 ? fate->until : archive->writer.place.revision + 1};
     int error = entry_change(&archive->reader, volume, row, &version.entry);
     error = error == 0 && is_replaced ? past_keep_replaced(past, &version) : error;
-    return error == 0 && ended_ms > oldest_ms
+    return error == 0 && ended_ms > retiring->oldest_ms
                ? quiet_keep(&past->quiet, &version, &fate->sequel, ended_ms)
                : error;
 }
 
-int past_retire(struct past *past, uint64_t oldest_ms)
+int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldest_ms)
 {
-    struct retiring retiring = {.archive = &past->archive};
+    struct retiring retiring = {
+        .archive = &past->archive, .volume = volume, .begin = begin, .oldest_ms = oldest_ms};
     int error = rows_load(&retiring);
-    for (size_t i = 1; i < past->archive.n_volumes && retiring.rows.n > 0 && error == 0; i++) {
+    for (size_t i = volume + 1; i < past->archive.n_volumes && retiring.rows.n > 0 && error == 0;
+         i++) {
         error = volume_follow(&retiring, i);
     }
     if (error == 0) {
@@ -186,8 +191,9 @@ int past_retire(struct past *past, uint64_t oldest_ms)
     for (size_t i = 0; i < retiring.rows.n && error == 0; i++) {
         struct tree_row row;
         rows_get(&retiring.rows, retiring.fates[i].row, &row);
-        error = version_keep(past, &row, &retiring.fates[i], oldest_ms);
+        error = version_keep(past, &retiring, &row, &retiring.fates[i]);
     }
+    archive_volume_leave(&past->archive, volume);
     rows_free(&retiring.rows);
     free(retiring.fates);
     return error;

@@ -190,7 +190,7 @@ static int oldest_remove(struct shelf *shelf)
 {
     struct archive *archive = &shelf->archive;
     if (archive->n_volumes > 0) {
-        return archive_remove_oldest(archive);
+        return archive_remove_oldest(archive, 1);
     }
     const struct history_place place = archive->writer.place;
     return archive_restart(archive, &place);

@@ -5,6 +5,8 @@
 #include "lib/random.h"
 #include "lib/test.h"
 #include "lib/wait.h"
+#include "lib/watch_stream.h"
+#include "lib/websocket.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -130,22 +132,21 @@ static void a_delete_of_most_that_the_history_holds_can_be_undone(void **state)
     cluster_stop(cluster);
 }
 
-/* Deletes more than the history holds. Returns the revision before. */
-static uint64_t too_much_delete(struct cluster *cluster)
+/* Puts more under gone/ than the history holds. Returns the last revision. */
+static uint64_t too_much_put(struct cluster *cluster)
 {
     for (size_t i = 0; i < 400; i++) {
         put(cluster, "gone/", i, value_of(i, VALUE_BYTES));
     }
     history_flood(cluster, SIZE_MAX);
-    const uint64_t before = put(cluster, "gone/new", 0, "");
-    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
-    return before;
+    return put(cluster, "gone/new", 0, "");
 }
 
 static void a_revision_that_lacks_versions_counts_as_compacted(void **state)
 {
     struct cluster *cluster = cluster_start(1, flags);
-    const uint64_t before = too_much_delete(cluster);
+    const uint64_t before = too_much_put(cluster);
+    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
     char text[160];
     snprintf(text, sizeof(text),
              "{\"create_request\":{\"key\":\"Zw==\",\"range_end\":\"aA==\",\"prev_kv\":true,"
@@ -155,6 +156,54 @@ static void a_revision_that_lacks_versions_counts_as_compacted(void **state)
     assert_null(strstr(events, "DELETE"));
     assert_int_equal(number_after(events, "\"compact_revision\":\""), before + 2);
     WAIT_UNTIL(oldest_of(cluster) == before + 2);
+    cluster_stop(cluster);
+}
+
+/* As for a client that resumes on a node that has yet to catch up. */
+static void a_watch_needs_nothing_from_before_its_start(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    const uint64_t before = too_much_put(cluster);
+    struct watch_stream stream = {
+        .fd = websocket_client_open(cluster_address(cluster, 0), "/v3/watch", "")};
+    watch_stream_create(
+        &stream, (struct watch_wish){.key = "g", .end = "h", .start = before + 2, .prev_kv = true});
+    assert_string_equal(watch_stream_next(&stream), "0: created");
+    assert_int_equal(stream.revision, before);
+    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
+    WAIT_UNTIL(oldest_of(cluster) == before + 2);
+    put(cluster, "gone/", 0, "again");
+    assert_string_equal(watch_stream_next(&stream), "0: gone/0=again");
+    close(stream.fd);
+    cluster_stop(cluster);
+}
+
+/* Each file has a version that lasts to the end. Copies beside it would stay as long, and push out all changes. */
+static void many_files_that_go_at_once_leave_only_the_versions_that_are_needed(void **state)
+{
+    enum { KEYS = 100, ROUNDS = 14, KEPT = 2 * KEYS };
+    struct cluster *cluster = cluster_new(1, (const char *[]){NULL});
+    uint64_t last = 0;
+    cluster_node_flag(cluster, 0, "--history-bytes=12MiB");
+    cluster_node_run(cluster, 0);
+    for (size_t round = 0; round < ROUNDS; round++) {
+        put(cluster, "lasts/", round, "");
+        for (size_t i = 0; i < KEYS; i++) {
+            last = put(cluster, "busy/", i, value_of(round * KEYS + i, VALUE_BYTES));
+        }
+    }
+    free(ask(cluster, "DELETE", "/key?prefix=lasts/", NULL));
+    expect_at(cluster, "lasts/", 0, last, "");
+    cluster_node_stop(cluster, 0);
+    cluster_node_flag(cluster, 0, "--history-bytes=5MiB");
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(oldest_of(cluster) > 1);
+    assert_in_range(oldest_of(cluster), 2, last - KEPT);
+    for (size_t i = 0; i < KEYS; i++) {
+        expect_at(cluster, "busy/", i, last - KEYS - 1,
+                  value_of((size_t)(ROUNDS - 2) * KEYS + i, VALUE_BYTES));
+    }
+    expect_at(cluster, "lasts/", 0, last, "");
     cluster_stop(cluster);
 }
 
@@ -289,6 +338,9 @@ int main(void)
         cmocka_unit_test_teardown(keys_that_become_busy_leave_the_room_to_quiet_ones,
                                   cluster_teardown),
         cmocka_unit_test_teardown(short_lived_keys_are_not_quiet, cluster_teardown),
+        cmocka_unit_test_teardown(a_watch_needs_nothing_from_before_its_start, cluster_teardown),
+        cmocka_unit_test_teardown(
+            many_files_that_go_at_once_leave_only_the_versions_that_are_needed, cluster_teardown),
         cmocka_unit_test_teardown(a_burst_takes_little_more_than_the_limit, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
