@@ -155,9 +155,12 @@ static void poll_deliver(struct waiter *waiter, struct watch_page *page)
 
 static void poll_refuse(h2o_req_t *req, struct loop *loop, uint64_t revision, uint64_t oldest)
 {
-    value_answer_compacted(req, loop, oldest,
-                           "the changes after revision %" PRIu64 " are gone: list the keys anew",
-                           revision);
+    value_answer_compacted(
+        req, loop, oldest,
+        revision > subscriber_applied(loop)
+            ? "this cluster has not reached revision %" PRIu64 ": list the keys anew"
+            : "the changes after revision %" PRIu64 " are gone: list the keys anew",
+        revision);
 }
 
 /* This node has what the leader has, so it answers as the leader would. */
