@@ -214,7 +214,8 @@
       "Set it if reads from the cold disk get slow during compaction.")                            \
     X(bytes, history_bytes, "1GiB", 0, 1125899906842624, DISKS, MORE,                              \
       "Space on the cold disk for earlier versions of all keys; 0 means no history.",              \
-      "Raise it if earlier versions are gone too soon.")                                           \
+      "Raise it if earlier versions are gone too soon. Lower it in steps: whole files go, of up "  \
+      "to an eighth of the former value.")                                                         \
     X(ms, history_age, "168h", 1000, 3153600000000, DISKS, MORE,                                   \
       "Age at which earlier versions are removed.",                                                \
       "Raise it, together with history-bytes, to keep them for longer.")                           \
