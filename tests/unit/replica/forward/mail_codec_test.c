@@ -30,7 +30,7 @@ static size_t carry(struct replica_operation *sent, struct replica_operation *go
 static void a_change_arrives_whole_or_not_at_all(void **state)
 {
     static struct replica_change room,
-        change = {.join = {"new", "h:1", "h:2", "h:3", "0.3.0", 77, true},
+        change = {.join = {"new", "h:1", "h:2", "h:3", "0.3.0", 77, true, true},
                   .name = "old",
                   .force = true,
                   .is_begun = true};
