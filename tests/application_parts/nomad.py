@@ -120,7 +120,7 @@ def run(stage: Stage, cluster: Cluster) -> None:
     ask(CONSUL, "PUT", "/v1/kv/web/greeting", b"first")
     stage.run("nomad", "job", "run", "-detach", stage.write("web.hcl", JOB % values))
     stage.wait("the deployment succeeds",
-               lambda: ask(PORT, "GET", "/v1/job/web/deployment")["Status"] == "successful")
+               lambda: (ask(PORT, "GET", "/v1/job/web/deployment") or {}).get("Status") == "successful")
     expect_checks(stage, "nomad", "passing", "passing", "passing")
     expect_checks(stage, "nomad-client", "passing")
     stage.say("the deployment succeeded, and Nomad's own checks pass")
