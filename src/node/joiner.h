@@ -48,7 +48,7 @@ struct joiner_options {
     /* Whether the node has recently heard from a leader. NULL: the thread ends when the node has
      * joined. */
     bool (*is_led)(void *context);
-    /* Whether this member must join again, because its row has other addresses. May be NULL */
+    /* Whether this member must join again, because its row is outdated. May be NULL */
     bool (*is_outdated)(void *context);
     /* Writes the client addresses of the other members, as far as this node knows them. */
     void (*members)(void *context, char *ret_endpoints, size_t size);

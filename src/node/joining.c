@@ -138,7 +138,7 @@ static bool is_registered(void *context)
 }
 
 /* A leader of version 0.1.0 leaves out the address for gRPC. And a node that was stopped right after it joined
- * starts without knowing whom to tell its new addresses. */
+ * starts without knowing whom to tell its new addresses or version. */
 static bool is_outdated(void *context)
 {
     const struct joining *joining = context;
@@ -147,7 +147,8 @@ static bool is_outdated(void *context)
     for (size_t i = 0; i < status.n_members && !status.registered; i++) {
         const struct replica_member *member = &status.members[i];
         if (member->raft_id == replica_raft_id(joining->replica)) {
-            return strcmp(member->etcd_address, joining->etcd_address) != 0 ||
+            return strcmp(member->version, TIERKV_VERSION) != 0 ||
+                   strcmp(member->etcd_address, joining->etcd_address) != 0 ||
                    strcmp(member->http_address, joining->http_address) != 0 ||
                    strcmp(member->raft_address, joining->raft_address) != 0;
         }

@@ -361,6 +361,25 @@ static void a_member_that_is_removed_while_it_still_asks_to_join_stays_out(void 
     cluster_stop(cluster);
 }
 
+/* As after a short return to another release, which the node's own state did not show at its start. */
+static void a_member_corrects_the_version_in_its_row(void **state)
+{
+    struct cluster *cluster = cluster_start(2, flags);
+    char body[256];
+
+    cluster_expect_agreement(cluster);
+    snprintf(body, sizeof(body),
+             "{\"id\":\"n1\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\",\"version\":\"99.0.0\"}",
+             cluster_address(cluster, 1), cluster_raft_address(cluster, 1));
+    WAIT_UNTIL(
+        http_status((struct http_request){
+            .method = "POST", .address = leader_address(cluster), .path = "/join", .body = body}) ==
+        200);
+    write_through_leader(cluster, "1");
+    WAIT_UNTIL(!leader_lists(cluster, "99.0.0"));
+    cluster_stop(cluster);
+}
+
 /* A second machine is started without a name of its own. */
 static void a_node_that_takes_a_living_members_name_is_told_so(void **state)
 {
@@ -437,6 +456,7 @@ int main(void)
         TEST(a_node_that_comes_back_elsewhere_tells_the_cluster),
         TEST(a_removed_member_stays_out_when_it_starts_as_before),
         TEST(a_member_that_is_removed_while_it_still_asks_to_join_stays_out),
+        TEST(a_member_corrects_the_version_in_its_row),
         TEST(a_node_that_takes_a_living_members_name_is_told_so),
         TEST(a_founder_that_lost_its_data_does_not_go_on_alone),
         TEST(a_removal_that_is_begun_and_lost_says_that_its_outcome_is_unknown),
